@@ -18,6 +18,11 @@ pub struct Annotations {
     /// The plan's hosts by inventory group, without the group `all`.
     #[serde(skip_serializing_if = "IndexMap::is_empty")]
     pub groups: IndexMap<String, Vec<String>>,
+    /// True if each result names the delegate of all its changes. Earlier releases recorded only
+    /// the delegate of a loop's last item.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub names_delegates: bool,
     /// The revision that the planned one was compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base: Option<Base>,

@@ -15,6 +15,7 @@ pub use guard::{Guard, GuardedRun};
 use indexmap::IndexMap;
 use protocol::change::Action;
 use protocol::protection::is_path_kind as is_path;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::collections::VecDeque;
 pub use task_review::ARGUMENTS_FIELD;
 pub use task_review::TaskReview;
@@ -190,6 +191,21 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
                 |(what, expected, found)| deviation(host, task, what.into(), expected, found),
             ));
         }
+        if let Some(((_, planned), (_, current))) = expected.zip(found)
+            && planned.delegate != current.delegate
+            && planned.delegate.as_deref() != Some(UNKNOWN_PLACEHOLDER)
+            && !current.failed
+        {
+            let [planned, current] = [planned, current].map(|row| row.machine(host).to_owned());
+            deviations.push(deviation(
+                host,
+                task,
+                "the machine to change".into(),
+                planned,
+                current,
+            ));
+            continue;
+        }
         let unchanged_row = PlannedResult::unchanged_result();
         let found = found.map_or(&unchanged_row, |(_, row)| row);
         let expected = expected.map(|(_, row)| row);
@@ -246,7 +262,12 @@ fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>>
     let mut pairs = Vec::new();
     for (key, mut planned) in saved {
         for found in new.get_mut(&key).map(std::mem::take).unwrap_or_default() {
-            let matching_row = find_matching_row(planned.iter().map(|(_, row)| *row), found.1);
+            // A loop has rows for each of its delegates.
+            planned.sort_by_key(|(_, row)| row.delegate != found.1.delegate);
+            let candidate_count =
+                planned.partition_point(|(_, row)| row.delegate == found.1.delegate).max(1);
+            let candidates = planned.iter().take(candidate_count).map(|(_, row)| *row);
+            let matching_row = find_matching_row(candidates, found.1);
             let (expected, is_partly_known) = matching_row
                 .map_or((None, false), |(index, is_partly_known)| {
                     (Some(planned.remove(index)), is_partly_known)

@@ -23,6 +23,7 @@ struct FileEdit {
 impl FileEdits {
     /// Records a task's changes on a host.
     pub(super) fn record(&mut self, task: &Arc<TaskInfo>, host: &str, result: &TaskResult) {
+        let host = result.delegate.as_deref().unwrap_or(host);
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
             if let Some((before, after)) = content_hashes(change) {
                 self.0.entry((host.to_owned(), change.name.clone())).or_default().push(FileEdit {

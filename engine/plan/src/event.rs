@@ -381,6 +381,15 @@ pub enum Notice {
         /// True if whether the task runs, or its arguments, are known only after apply.
         unknown: bool,
     },
+    /// Like `Unreported`, for a task that acts on its delegate.
+    #[doc(hidden)]
+    UnreportedOnDelegate {
+        task: Arc<TaskInfo>,
+        host: String,
+        delegate: String,
+        change: Change,
+        unknown: bool,
+    },
 }
 
 /// Receives the events of a run, from all threads.

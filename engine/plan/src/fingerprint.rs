@@ -94,7 +94,7 @@ impl Fingerprinter {
             );
             (Some(&*portable_text) != text.as_str()).then(|| {
                 self.fingerprint_value(
-                    &if value.has_secret() {
+                    &if value.disclosed().has_secret() {
                         Value::str(portable_text).into_secret()
                     } else {
                         Value::str(portable_text)
@@ -124,7 +124,7 @@ impl Fingerprinter {
     /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it contains a
     /// secret, else the HMAC.
     fn fingerprint_value(&self, value: &Value, hidden: bool) -> String {
-        if self.is_stored && (hidden || value.has_secret()) {
+        if self.is_stored && (hidden || value.disclosed().has_secret()) {
             self.fingerprint_secret(value.reveal_deep().to_json().to_string().into_bytes())
         } else {
             fingerprint(&self.key, value)

@@ -13,6 +13,7 @@ mod conflicts;
 pub mod event;
 mod exposed_secrets;
 pub mod fingerprint;
+mod loop_rows;
 mod partial_match;
 mod record;
 pub mod rules;
@@ -300,6 +301,21 @@ impl Plan {
         hosts.into_iter().collect()
     }
 
+    /// Returns the delegates of the results that a plan shows.
+    #[doc(hidden)]
+    pub fn delegates(&self) -> indexmap::IndexSet<&str> {
+        let rows =
+            self.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
+        rows.filter(|row| row.is_reportable()).filter_map(|row| row.delegate.as_deref()).collect()
+    }
+
+    /// Removes all delegates, so that a comparison ignores them.
+    #[doc(hidden)]
+    pub fn clear_delegates(&mut self) {
+        let tasks = self.plays.iter_mut().flat_map(|play| &mut play.tasks);
+        tasks.flat_map(|task| task.hosts.values_mut()).for_each(|row| row.delegate = None);
+    }
+
     /// Returns each task with its result on one host, in order.
     pub fn host_results<'a>(
         &'a self,
@@ -357,6 +373,12 @@ impl Plan {
 }
 
 impl PlannedResult {
+    /// Returns the machine that the result of `host` changes: its delegate, or else `host`.
+    #[doc(hidden)]
+    pub fn machine<'a>(&'a self, host: &'a str) -> &'a str {
+        self.delegate.as_deref().unwrap_or(host)
+    }
+
     /// Returns true if a plan shows this result as "known after apply". Read-only tasks are not
     /// shown.
     pub fn is_unknown(&self) -> bool {

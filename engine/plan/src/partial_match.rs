@@ -3,6 +3,7 @@
 
 use language::vault::REDACTED;
 use protocol::value::UNKNOWN_PLACEHOLDER;
+use protocol::withheld::NOT_SHOWN;
 use std::collections::HashSet;
 
 /// A text with placeholders, stored as the literal parts between them. A placeholder on its own
@@ -18,7 +19,7 @@ impl<'t> TextPattern<'t> {
     fn parse(pattern: &'t str) -> TextPattern<'t> {
         let mut parts = Vec::new();
         let mut remaining = pattern;
-        while let Some((at, placeholder)) = [UNKNOWN_PLACEHOLDER, REDACTED]
+        while let Some((at, placeholder)) = [UNKNOWN_PLACEHOLDER, REDACTED, NOT_SHOWN]
             .into_iter()
             .filter_map(|placeholder| Some((remaining.find(placeholder)?, placeholder)))
             .min()

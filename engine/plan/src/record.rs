@@ -1,15 +1,19 @@
 //! Builds a plan from the events of a run.
 
+use super::annotations::Annotations;
 use super::conflicts::FileEdits;
+use super::loop_rows::{self, Item};
+use super::unified_diff::{CONTEXT_LINES, unified_shown_as};
 use super::unreported::{Unreported, UnreportedLog};
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
-use crate::event::{Changed, Event, Notice, Observer, Status, TaskInfo, TaskResult};
+use crate::event::{Event, Notice, Observer, TaskInfo, TaskResult};
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use protocol::change::{Change, Field, PartialContent};
 use protocol::hash_map::HashMap;
 use protocol::value::Value;
+use protocol::withheld::NOT_SHOWN;
 use std::sync::Mutex;
 
 /// The name of the pseudo-play for resources that are no longer declared.
@@ -24,27 +28,21 @@ struct Recording {
     plan: Plan,
     /// The positions of the current play's tasks, by step ID.
     tasks: HashMap<u32, usize>,
-    /// The positions of the entries that hold the unknown remainder of a partly known loop.
-    unknown_loop_entries: HashMap<u32, usize>,
+    /// The number of entries that follow a task's first, because its loop has several rows.
+    extra_entry_counts: HashMap<u32, usize>,
+    /// True to record loops as plans without `Annotations::names_delegates` do.
+    ignores_delegates: bool,
     /// The finished items of running loops, by step and host.
     items: HashMap<(u32, String), Vec<Item>>,
     file_edits: FileEdits,
     unreported: UnreportedLog,
 }
 
-/// One item of a loop.
-struct Item {
-    /// The number of changes.
-    changes: usize,
-    /// True if the changes are known only after apply.
-    is_known_after_apply: bool,
-}
-
 impl Recording {
     /// Starts a new play.
     fn start_play(&mut self, play: PlannedPlay) {
         self.tasks.clear();
-        self.unknown_loop_entries.clear();
+        self.extra_entry_counts.clear();
         self.items.clear();
         self.plan.plays.push(play);
     }
@@ -59,13 +57,12 @@ impl Recording {
         };
         if self.tasks.get(&task.id).is_none_or(|index| task.handler && is_earlier_run(*index)) {
             self.tasks.insert(task.id, play.tasks.len());
-            self.unknown_loop_entries.remove(&task.id);
+            self.extra_entry_counts.remove(&task.id);
             play.tasks.push(PlannedTask::of(task));
         }
     }
 
-    /// Records a task's result on a host. If only some loop items are known, the unknown ones
-    /// become a separate task after it.
+    /// Records a task's result on a host. Each further row of a loop gets an entry after the task's.
     fn record_result(&mut self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let items =
             if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
@@ -74,55 +71,32 @@ impl Recording {
         else {
             return;
         };
-        let mut row = PlannedResult::of(result);
-        if let Some(known_row) = items.and_then(|items| take_known_changes(&mut row, &items)) {
-            let unknown_index =
-                self.unknown_loop_entries.get(&task.id).copied().unwrap_or_else(|| {
-                    play.tasks.insert(task_index + 1, PlannedTask::of(task));
-                    self.tasks
-                        .values_mut()
-                        .chain(self.unknown_loop_entries.values_mut())
-                        .filter(|other| **other > task_index)
-                        .for_each(|other| *other += 1);
-                    self.unknown_loop_entries.insert(task.id, task_index + 1);
-                    task_index + 1
-                });
-            play.tasks[unknown_index]
-                .hosts
-                .insert(host.to_owned(), std::mem::replace(&mut row, known_row));
+        let rows = loop_rows::split(PlannedResult::of(result), &items.unwrap_or_default());
+        let extra_count = self.extra_entry_counts.entry(task.id).or_default();
+        for (offset, row) in rows.into_iter().enumerate() {
+            if offset > *extra_count {
+                *extra_count = offset;
+                play.tasks.insert(task_index + offset, PlannedTask::of(task));
+                self.tasks
+                    .values_mut()
+                    .filter(|other| **other > task_index)
+                    .for_each(|other| *other += 1);
+            }
+            play.tasks[task_index + offset].hosts.insert(host.to_owned(), row);
         }
-        play.tasks[task_index].hosts.insert(host.to_owned(), row);
     }
-}
-
-/// Removes and returns the changes of the known items from the result of a partly unknown loop.
-/// Returns `None` if there are none.
-fn take_known_changes(row: &mut PlannedResult, items: &[Item]) -> Option<PlannedResult> {
-    let change_count: usize = items.iter().map(|item| item.changes).sum();
-    if !row.is_unknown()
-        || change_count != row.changes.len()
-        || !items.iter().any(|item| !item.is_known_after_apply && item.changes > 0)
-    {
-        return None;
-    }
-    let mut changes = std::mem::take(&mut row.changes).into_iter();
-    let (mut known, mut unknown) = (Vec::new(), Vec::new());
-    for item in items {
-        let part = if item.is_known_after_apply { &mut unknown } else { &mut known };
-        part.extend(changes.by_ref().take(item.changes));
-    }
-    row.changes = unknown;
-    Some(PlannedResult {
-        status: Status::Ok,
-        changed: Changed::Yes,
-        failed: false,
-        reason: None,
-        delegate: row.delegate.clone(),
-        changes: known,
-    })
 }
 
 impl Recorder {
+    /// Creates a recorder whose plan can be compared with a saved plan that has these annotations.
+    #[doc(hidden)]
+    pub fn comparable_with(saved: &Annotations) -> Recorder {
+        Recorder(Mutex::new(Recording {
+            ignores_delegates: !saved.names_delegates,
+            ..Recording::default()
+        }))
+    }
+
     /// Returns a copy of the plan recorded so far.
     pub fn plan(&self) -> Plan {
         lock(&self.0).plan.clone()
@@ -152,8 +126,14 @@ impl Observer for Recorder {
     }
 
     fn notice(&self, notice: &Notice) {
-        if let Notice::Unreported { task, host, change, unknown } = notice {
-            lock(&self.0).unreported.add(task, host, change, *unknown);
+        match notice {
+            Notice::Unreported { task, host, change, unknown } => {
+                lock(&self.0).unreported.add(task, host, None, change, *unknown);
+            }
+            Notice::UnreportedOnDelegate { task, host, delegate, change, unknown } => {
+                lock(&self.0).unreported.add(task, host, Some(delegate), change, *unknown);
+            }
+            _ => {}
         }
     }
 
@@ -178,13 +158,15 @@ impl Observer for Recorder {
             }
             Event::TaskStarted { task, host } => recording.start_task(task, host),
             Event::ItemDone { task, host, result } => {
-                let is_known_after_apply =
-                    result.status == Status::Unknown && result.changed != Changed::No;
-                let item = Item { changes: result.changes.len(), is_known_after_apply };
+                recording.file_edits.record(task, host, result);
+                let mut item = Item::of(result);
+                item.delegate.take_if(|_| recording.ignores_delegates);
                 recording.items.entry((task.id, host.clone())).or_default().push(item);
             }
             Event::TaskDone { task, host, result } => {
-                recording.file_edits.record(task, host, result);
+                if !result.looped {
+                    recording.file_edits.record(task, host, result);
+                }
                 recording.record_result(task, host, result);
             }
             Event::Warning { text, .. } if !recording.plan.warnings.contains(text) => {
@@ -267,6 +249,11 @@ impl PlannedField {
                     |since_epoch| super::saved::format_timestamp(since_epoch).into(),
                 )
             }
+            value if value.is_withheld() => value
+                .displayable_text()
+                .filter(|text| !text.contains('\n'))
+                .unwrap_or(NOT_SHOWN)
+                .into(),
             value => value.redacted(),
         };
         PlannedField {
@@ -283,23 +270,25 @@ impl PlannedField {
 /// Returns the unified diff of an attribute. Returns `None` if the values are not strings, are
 /// single lines or are equal, or if the new value is unknown.
 pub fn field_diff(field: &Field) -> Option<String> {
-    let text = |v: &Value| match v {
-        Value::Null | Value::Unknown(_) => Some(String::new()),
-        Value::Str(s) => Some(s.to_string()),
-        Value::Secret(hidden) => hidden.redacted_form().map(ToString::to_string),
-        _ => None,
-    };
+    /// Returns the text to compare and the text to show.
+    fn texts(value: &Value) -> Option<(&str, &str)> {
+        match value {
+            Value::Null | Value::Unknown(_) => Some(("", "")),
+            _ => value.disclosed().displayable_text().zip(value.displayable_text()),
+        }
+    }
     if matches!(field.after, Value::Unknown(_)) {
         return None;
     }
-    let (before, after) = (text(&field.before)?, text(&field.after)?);
+    let ((before, shown_before), (after, shown_after)) =
+        (texts(&field.before)?, texts(&field.after)?);
     // The redacted forms of two different secrets may be equal.
     if !before.contains('\n') && !after.contains('\n') || before == after {
         return None;
     }
     // The position of the lines in the file is unknown.
     if field.partial == Some(PartialContent::Lines) {
-        return Some(after.split_inclusive('\n').map(|line| format!("+{line}")).collect());
+        return Some(shown_after.split_inclusive('\n').map(|line| format!("+{line}")).collect());
     }
-    Some(super::unified_diff::unified(&before, &after))
+    Some(unified_shown_as([before, after], [shown_before, shown_after], CONTEXT_LINES))
 }

@@ -140,16 +140,22 @@ pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -
     let mut violations = Violations::new();
     for HostResult { task, host, row, .. } in plan.results() {
         if row.changes.is_empty() && class.includes(row, None) {
-            violations.entry(format!("may run {}", task.module)).or_default().insert(host);
+            violations
+                .entry(format!("may run {}", task.module))
+                .or_default()
+                .insert(row.machine(host));
         }
         for change in row.changes.iter().filter(|change| class.includes(row, Some(change))) {
-            violations.entry(describe(row, change)).or_default().insert(host);
+            violations.entry(describe(row, change)).or_default().insert(row.machine(host));
         }
     }
     // These are not pending changes, but they do run.
     for Unreported { action, hosts } in unreported.iter().filter(|_| class == ChangeClass::Run) {
         let violation = format!("run {} {}", action.kind, shorten_name(&action.name));
-        violations.entry(violation).or_default().extend(hosts.iter().map(String::as_str));
+        violations
+            .entry(violation)
+            .or_default()
+            .extend(hosts.iter().map(|host| action.delegate.as_deref().unwrap_or(host)));
     }
     Verdict::from_violations(format!("--fail-on {}", class.name()), violations)
 }
@@ -182,7 +188,7 @@ pub fn check_protection<E>(
                 if row.is_unknown() && change.kind == "file" { "directory" } else { &change.kind };
             if let Some(pattern) = protection.pattern_for(kind, &change.name).or_else(home) {
                 let violation = format!("{} (protected by `{pattern}`)", describe(row, change));
-                violations.entry(violation).or_default().insert(host);
+                violations.entry(violation).or_default().insert(row.machine(host));
             }
         }
     }

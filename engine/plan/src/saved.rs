@@ -10,6 +10,7 @@ use language::files::inputs::Inputs;
 use language::files::write::write_private;
 use language::url_passwords;
 use protocol::value::Value;
+use protocol::value::private_keys;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
@@ -399,6 +400,13 @@ impl SavedPlan {
     /// is a new plan from this clone. Strings that also appear in it are left unchanged.
     pub fn relocated_to_clone(&self, current: &Plan) -> Plan {
         let mut plan = crate::exposed_secrets::redact(self.plan.clone(), current, &self.key);
+        // Earlier releases saved the private keys in command lines.
+        let tasks = plan.plays.iter_mut().flat_map(|play| &mut play.tasks);
+        for change in
+            tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes)
+        {
+            private_keys::redact_in_place(&mut change.name);
+        }
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return plan;
         };
@@ -440,6 +448,7 @@ impl SavedPlan {
     pub fn relocate_unreported(&self, unreported: &[Unreported]) -> Vec<Unreported> {
         let mut actions = unreported.to_vec();
         actions.iter_mut().for_each(|entry| url_passwords::redact_in_place(&mut entry.action.name));
+        actions.iter_mut().for_each(|entry| private_keys::redact_in_place(&mut entry.action.name));
         let (Some(from), to) = (&self.command.root, checkout::root().display().to_string()) else {
             return actions;
         };

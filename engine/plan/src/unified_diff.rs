@@ -14,15 +14,28 @@ pub fn unified(before: &str, after: &str) -> String {
 
 /// Like [`unified`], with `context_lines` unchanged lines around each change.
 pub fn unified_with_context(before: &str, after: &str, context_lines: usize) -> String {
-    let (old, new): (Vec<&str>, Vec<&str>) =
-        (before.split_inclusive('\n').collect(), after.split_inclusive('\n').collect());
+    unified_shown_as([before, after], [before, after], context_lines)
+}
+
+/// Compares the old and new `texts`, but prints the corresponding lines of `shown`.
+pub(crate) fn unified_shown_as(texts: [&str; 2], shown: [&str; 2], context_lines: usize) -> String {
+    let [[old, new], [shown_old, shown_new]] =
+        [texts, shown].map(|pair| pair.map(|text| text.split_inclusive('\n').collect::<Vec<_>>()));
     let diff = TextDiff::from_slices(&old, &new);
     let mut out = String::new();
     for hunk in diff.unified_diff().context_radius(context_lines).iter_hunks() {
         let _ = writeln!(out, "{}", hunk.header());
         for change in hunk.iter_changes() {
-            let (sign, line) = (change.tag(), change.value());
-            let sign = match sign {
+            let old_line = change.old_index().and_then(|index| shown_old.get(index));
+            let new_line = change.new_index().and_then(|index| shown_new.get(index));
+            // An unchanged line may be withheld on only one side.
+            let mut lines = old_line.into_iter().chain(new_line).copied();
+            let line = lines
+                .clone()
+                .find(|line| *line != change.value())
+                .or_else(|| lines.next())
+                .unwrap_or("\n");
+            let sign = match change.tag() {
                 ChangeTag::Delete => '-',
                 ChangeTag::Insert => '+',
                 ChangeTag::Equal => ' ',

@@ -23,6 +23,10 @@ pub struct UnreportedAction {
     /// True if whether the task runs, or its arguments, are known only after apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unknown: bool,
+    /// The host that the task is delegated to, if any.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delegate: Option<String>,
 }
 
 /// An action and the hosts that perform it.
@@ -42,7 +46,14 @@ pub(super) struct UnreportedLog(IndexMap<UnreportedAction, Vec<String>>);
 impl UnreportedLog {
     /// Records that a task performs `change` on a host without reporting it. `unknown` is true if
     /// that is known only after apply.
-    pub(super) fn add(&mut self, task: &TaskInfo, host: &str, change: &Change, unknown: bool) {
+    pub(super) fn add(
+        &mut self,
+        task: &TaskInfo,
+        host: &str,
+        delegate: Option<&str>,
+        change: &Change,
+        unknown: bool,
+    ) {
         let action = UnreportedAction {
             task: task.name.clone(),
             place: task.place.clone(),
@@ -50,6 +61,7 @@ impl UnreportedLog {
             kind: change.kind.clone(),
             name: change.name.clone(),
             unknown,
+            delegate: delegate.map(str::to_owned),
         };
         self.0.entry(action).or_default().push(host.to_owned());
     }

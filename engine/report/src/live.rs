@@ -5,6 +5,8 @@ mod final_report;
 mod progress;
 mod result_grouper;
 
+use crate::plan::text::format_hosts;
+use indexmap::IndexSet;
 use indicatif::MultiProgress;
 use language::locks::lock;
 use plan::event::{Changed, Counts, Event, Observer, Status, TaskInfo, TaskResult};
@@ -12,7 +14,7 @@ use progress::Progress;
 use protocol::change::{Action, Change};
 use protocol::value::Value;
 use result_grouper::{ResultGrouper, ResultLine};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::fmt::Write;
 use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
@@ -48,6 +50,16 @@ struct State {
     lists_changes: bool,
     /// Warnings already shown in this run's plan.
     already_shown_warnings: HashSet<String>,
+    /// For each host, the machines that the items of its running loop have changed.
+    changed_machines: HashMap<String, IndexSet<String>>,
+}
+
+/// Removes `diff` from a result and its loop items, because it holds whole files.
+fn remove_diffs(result: &mut serde_json::Value) {
+    let Some(entries) = result.as_object_mut() else { return };
+    entries.retain(|name, _| name != "diff");
+    let items = entries.get_mut("results").and_then(serde_json::Value::as_array_mut);
+    items.into_iter().flatten().for_each(remove_diffs);
 }
 
 impl ProgressDisplay {
@@ -65,6 +77,7 @@ impl ProgressDisplay {
             is_pruning: false,
             lists_changes: false,
             already_shown_warnings: HashSet::new(),
+            changed_machines: HashMap::new(),
         };
         let state = Arc::new(Mutex::new(state));
         let paint = Paint::stderr();
@@ -153,7 +166,14 @@ impl ProgressDisplay {
         for warning in &result.warnings {
             self.warn(&format!("{host}: {warning}"));
         }
-        let result_line = self.result_line(task, result);
+        let machines = lock(&self.state).changed_machines.remove(host).unwrap_or_default();
+        let delegate =
+            if result.status == Status::Ok && machines.iter().any(|machine| machine != host) {
+                Some(format_hosts(&machines.iter().map(String::as_str).collect::<Vec<_>>()))
+            } else {
+                result.delegate.clone()
+            };
+        let result_line = self.result_line(task, result, delegate);
         let mut state = lock(&self.state);
         let State { progress, grouper, failures, .. } = &mut *state;
         if result.is_failure() {
@@ -172,6 +192,10 @@ impl ProgressDisplay {
 
     /// Prints the line of one loop item, with `-v` or for `debug`. Skipped items are not printed.
     fn on_item_done(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
+        if result.changed != Changed::No {
+            let machine = result.delegate.as_deref().unwrap_or(host).to_owned();
+            lock(&self.state).changed_machines.entry(host.to_owned()).or_default().insert(machine);
+        }
         let prints_debug_message = is_debug(task, result) && !self.quiet;
         if self.verbosity == 0 && !prints_debug_message || result.status == Status::Skipped {
             return;
@@ -189,7 +213,12 @@ impl ProgressDisplay {
 
     /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides
     /// it.
-    fn result_line(&self, task: &TaskInfo, result: &TaskResult) -> Option<ResultLine> {
+    fn result_line(
+        &self,
+        task: &TaskInfo,
+        result: &TaskResult,
+        delegate: Option<String>,
+    ) -> Option<ResultLine> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
         // A loop's messages were already printed per item.
@@ -213,11 +242,7 @@ impl ProgressDisplay {
         if !is_always_shown && self.verbosity == 0 {
             return None;
         }
-        let delegate = result
-            .delegate
-            .as_ref()
-            .map(|delegate| format!(" (on {delegate})"))
-            .unwrap_or_default();
+        let delegate = delegate.map(|delegate| format!(" (on {delegate})")).unwrap_or_default();
         let mut line = String::new();
         if debug {
             let _ = write!(line, "\n{}", debug_message(&result.value));
@@ -268,7 +293,12 @@ impl ProgressDisplay {
             let _ = write!(line, "\n             {sign} {} {}", change.kind, change.name);
         }
         if self.verbosity > 1 {
-            let text = serde_json::to_string_pretty(&result.value.to_json()).unwrap_or_default();
+            let mut json = result.value.to_json();
+            let mut fields = result.changes.iter().flat_map(|change| &change.fields);
+            if fields.any(|field| field.before.is_withheld() || field.after.is_withheld()) {
+                remove_diffs(&mut json);
+            }
+            let text = serde_json::to_string_pretty(&json).unwrap_or_default();
             let _ = write!(line, "\n{}", indent_lines(&escape_json(&text)));
         }
     }

@@ -78,6 +78,8 @@ pub(crate) struct Attribute {
     /// Identifies the value if `display_value` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
+    /// True if `diff: false` keeps the value out of reports.
+    pub(crate) is_withheld: bool,
 }
 
 impl Attribute {

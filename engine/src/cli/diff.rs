@@ -117,7 +117,8 @@ impl Diff {
         annotations.snapshot = snapshot.map(|snapshot| {
             annotations::Snapshot::new(snapshot.recorded_at().to_owned(), snapshot.age_seconds())
         });
-        let evaluated: HashSet<&str> = saved.plan.hosts().into_iter().collect();
+        let evaluated: HashSet<&str> =
+            saved.plan.hosts().into_iter().chain(saved.plan.delegates()).collect();
         for (group, mut hosts) in project.groups {
             hosts.retain(|host| evaluated.contains(host.as_str()));
             if !hosts.is_empty() {

@@ -295,7 +295,17 @@ pub(super) fn run_plan<T>(
     profile: &ProfileOptions,
     show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
 ) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
-    let recorder = Arc::new(Recorder::default());
+    run_plan_with(Recorder::default(), session, profile, show)
+}
+
+/// Like [`run_plan`], with the given recorder.
+pub(super) fn run_plan_with<T>(
+    recorder: Recorder,
+    session: &Session,
+    profile: &ProfileOptions,
+    show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
+) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
+    let recorder = Arc::new(recorder);
     let progress = Arc::new(ProgressDisplay::new(session.verbosity, true));
     let profiler = profile.profiler(session.opened_at);
     let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];

@@ -193,8 +193,9 @@ pub(super) fn destructive_test_violation(host: &str, rules: &HostRules) -> Optio
 /// Returns the annotations that every plan has: the groups of its hosts.
 pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     let (inventory, _) = session.inventory_and_limit();
-    let planned: HashSet<&str> = plan.hosts().into_iter().collect();
+    let planned: HashSet<&str> = plan.hosts().into_iter().chain(plan.delegates()).collect();
     let mut annotations = Annotations::default();
+    annotations.names_delegates = true;
     for group in inventory.groups.keys().filter(|group| *group != "all") {
         let mut hosts = inventory.hosts_of(group);
         hosts.retain(|host| planned.contains(host.as_str()));

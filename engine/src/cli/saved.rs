@@ -2,7 +2,7 @@
 //! applied.
 
 use super::exit::CommandResult;
-use super::plan::{OutputOptions, run_plan};
+use super::plan::{OutputOptions, run_plan_with};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
     VaultOptions,
@@ -13,6 +13,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
 use language::files::{checkout, inputs};
 use language::vault::Vault;
+use plan::Recorder;
 use plan::annotations::{Annotations, UndoSummary};
 use plan::compare::{Comparison, Deviation};
 use plan::fingerprint::Fingerprinter;
@@ -245,7 +246,9 @@ pub(super) fn load_and_validate(
             extras.is_fully_applied,
         )]);
     }
-    let saved_undo = Annotations::read(path)?.undo;
+    let annotations = Annotations::read(path)?;
+    let recorder = Recorder::comparable_with(&annotations);
+    let saved_undo = annotations.undo;
     enter_plan_directory(path, &saved.command);
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
@@ -282,7 +285,8 @@ pub(super) fn load_and_validate(
     }
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).to_settings())?;
-    let (plan, run) = run_plan(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+    let (mut plan, run) =
+        run_plan_with(recorder, &session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new_inputs = saved.new_inputs(&inputs::recorded_digests());
     if !new_inputs.is_empty() {
         let error = new_inputs
@@ -292,7 +296,11 @@ pub(super) fn load_and_validate(
     }
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
-    let saved_plan = saved.relocated_to_clone(&plan);
+    let mut saved_plan = saved.relocated_to_clone(&plan);
+    if !annotations.names_delegates {
+        saved_plan.clear_delegates();
+        plan.clear_delegates();
+    }
     let became_unreachable = |host: &&str| {
         staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&saved_plan, host)
     };

@@ -3,6 +3,7 @@
 mod barriers;
 mod checkmode;
 mod comment;
+mod delegates;
 mod diff;
 mod escaping;
 mod order;
@@ -16,3 +17,4 @@ mod saved_plans;
 mod target;
 mod url_passwords;
 mod waves;
+mod withheld;

@@ -29,6 +29,7 @@ pub struct HostHandover {
     secret_files: Option<HashSet<String>>,
     #[serde(rename = "hides_all")]
     treats_all_as_secret: bool,
+    hidden_diffs: HashSet<String>,
     /// The run whose changes to login access are rolled back if the connection is lost.
     guarded_run: Option<String>,
 }
@@ -42,6 +43,7 @@ impl Host {
             overlay,
             secret_files: self.secret_files.paths.take(),
             treats_all_as_secret: self.secret_files.treats_all_as_secret,
+            hidden_diffs: std::mem::take(&mut self.secret_files.hidden_diffs),
             guarded_run: access::guarded_run_id(),
         }
     }
@@ -52,9 +54,10 @@ impl Host {
     /// # Errors
     /// The overlay cannot be parsed.
     pub fn restore_handover(&mut self, handover: HostHandover) -> io::Result<()> {
-        let HostHandover { overlay, secret_files, treats_all_as_secret, guarded_run } = handover;
+        let HostHandover { overlay, secret_files, treats_all_as_secret, hidden_diffs, guarded_run } =
+            handover;
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
-        self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret };
+        self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret, hidden_diffs };
         self.import_overlay(&overlay)
             .map_err(|_| io::Error::other("the planned state of this host cannot be read"))
     }

@@ -1,6 +1,7 @@
 //! The files into which secrets were written. Their content is redacted wherever a later task shows
 //! or returns it.
 
+use crate::files::private_text::TextSource;
 use crate::{Host, normalize_path};
 use protocol::ledger::Resource;
 use protocol::value::{Map, Value};
@@ -18,6 +19,8 @@ pub(crate) struct SecretFiles {
     pub(crate) paths: Option<HashSet<String>>,
     /// True if the ledger could not be read, so that all files are treated as secret.
     pub(crate) treats_all_as_secret: bool,
+    /// The resolved paths that tasks with `diff: false` have written. Loaded together with `paths`.
+    pub(crate) hidden_diffs: HashSet<String>,
 }
 
 impl SecretFiles {
@@ -35,17 +38,38 @@ impl SecretFiles {
 }
 
 impl Host {
-    /// Returns true if this run or a recorded one has written a secret into a file.
-    pub fn holds_secret(&mut self, path: &Path) -> bool {
+    fn load_secret_files(&mut self) {
         if self.secret_files.paths.is_none() {
             let ledger = crate::ledger::storage::read();
             if let Err(why) = &ledger {
                 self.secret_files.treats_all_as_secret = true;
                 self.warn(format!("file contents are hidden because they may be secret: {why}"));
             }
+            self.secret_files
+                .hidden_diffs
+                .extend(ledger.iter().flat_map(|ledger| ledger.files_with_hidden_diffs()));
             self.secret_files.paths =
                 Some(ledger.map(|ledger| ledger.secret_files()).unwrap_or_default());
         }
+    }
+
+    /// Returns true if a task with `diff: false` has written a file, in this run or a recorded one.
+    pub(crate) fn has_hidden_diff(&mut self, resolved: &Path) -> bool {
+        self.load_secret_files();
+        let paths = &self.secret_files.hidden_diffs;
+        !paths.is_empty() && paths.contains(&normalize_path(resolved))
+    }
+
+    /// Keeps what a task with `diff: false` writes out of the diffs of later tasks.
+    pub(crate) fn remember_hidden_diff(&mut self, resolved: &Path) {
+        if self.hides_diff() {
+            self.secret_files.hidden_diffs.insert(normalize_path(resolved));
+        }
+    }
+
+    /// Returns true if this run or a recorded one has written a secret into a file.
+    pub fn holds_secret(&mut self, path: &Path) -> bool {
+        self.load_secret_files();
         if self.secret_files.treats_all_as_secret || self.secret_files.is_empty() {
             return self.secret_files.treats_all_as_secret;
         }
@@ -73,9 +97,12 @@ impl Host {
     }
 
     /// Treats what the current module run writes as secret, if it copies from a file that holds a
-    /// secret.
+    /// secret. The content of a file that only its owner can read is kept out of reports.
     pub fn inherit_secrecy(&mut self, source: &Path) {
         self.secret |= self.holds_secret(source);
+        if self.is_private_file(source) {
+            self.set_text_source(TextSource::PrivateFile, self.hides_diff());
+        }
     }
 
     /// Marks a command's output as secret if it repeats content of a secret file that the command

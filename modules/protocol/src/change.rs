@@ -142,7 +142,7 @@ impl Change {
         let is_whole_content = |field: &Field| {
             field.name == "content"
                 && field.partial.is_none()
-                && matches!(&field.after, Value::Str(text) if !text.is_empty())
+                && matches!(field.after.disclosed(), Value::Str(text) if !text.is_empty())
         };
         match &self.brought_by {
             Some(_) => !self.is_persistent() || self.fields.iter().any(is_whole_content),
@@ -156,7 +156,7 @@ impl Change {
     pub fn edit_may_match_nothing(&self) -> bool {
         let is_description = |field: &Field| {
             field.partial == Some(PartialContent::Lines)
-                && matches!(&field.after, Value::Str(text) if !text.ends_with('\n'))
+                && matches!(field.after.disclosed(), Value::Str(text) if !text.ends_with('\n'))
         };
         self.brought_by.is_none()
             && !self.fields.is_empty()

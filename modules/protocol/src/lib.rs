@@ -13,3 +13,5 @@ pub mod protection;
 pub mod review;
 pub mod value;
 pub mod wildcard;
+#[doc(hidden)]
+pub mod withheld;

@@ -3,6 +3,8 @@
 
 mod big_integer;
 mod json;
+#[doc(hidden)]
+pub mod private_keys;
 mod python;
 mod serialization;
 
@@ -57,6 +59,8 @@ pub struct SecretValue {
     ciphertext: Option<Arc<str>>,
     /// The partly redacted form that may be displayed.
     redacted_form: Option<Arc<str>>,
+    /// True if the value is only withheld from reports.
+    is_withheld: bool,
 }
 
 /// The placeholder for a secret.
@@ -159,11 +163,13 @@ impl Value {
     /// Marks the value as secret, unless it already is.
     pub fn into_secret(self) -> Value {
         match self {
+            Value::Secret(secret) if secret.is_withheld => secret.value.clone().into_secret(),
             Value::Secret(_) => self,
             value => Value::Secret(Arc::new(SecretValue {
                 value,
                 ciphertext: None,
                 redacted_form: None,
+                is_withheld: false,
             })),
         }
     }
@@ -174,6 +180,7 @@ impl Value {
             value: self.reveal().clone(),
             ciphertext: None,
             redacted_form: Some(text.as_ref().into()),
+            is_withheld: false,
         }))
     }
 
@@ -183,7 +190,42 @@ impl Value {
             value: self.reveal().clone(),
             ciphertext: Some(text),
             redacted_form: None,
+            is_withheld: false,
         }))
+    }
+
+    /// Returns the value withheld from reports, which display `shown` instead.
+    /// `shown` must have as many lines as the value. A secret stays a secret.
+    #[doc(hidden)]
+    pub fn withheld(&self, shown: Option<String>) -> Value {
+        Value::Secret(Arc::new(SecretValue {
+            value: self.reveal().clone(),
+            ciphertext: None,
+            redacted_form: shown.map(Into::into),
+            is_withheld: !self.disclosed().has_secret(),
+        }))
+    }
+
+    /// Returns true if the value is withheld from reports, but is not a secret.
+    #[doc(hidden)]
+    pub fn is_withheld(&self) -> bool {
+        matches!(self, Value::Secret(secret) if secret.is_withheld)
+    }
+
+    /// Returns the plain form of a withheld value. A secret stays a secret.
+    #[doc(hidden)]
+    pub fn disclosed(&self) -> &Value {
+        if self.is_withheld() { self.reveal() } else { self }
+    }
+
+    /// Returns a plain string, or the partly redacted form of a secret or withheld string.
+    #[doc(hidden)]
+    pub fn displayable_text(&self) -> Option<&str> {
+        match self {
+            Value::Str(text) => Some(text),
+            Value::Secret(secret) => secret.redacted_form.as_deref(),
+            _ => None,
+        }
     }
 
     /// Returns what the first unknown part of this value depends on; `None` if all of it is known.
@@ -207,9 +249,11 @@ impl Value {
         }
     }
 
-    /// Returns a copy that is safe to show, with every secret part replaced by `(sensitive)`.
+    /// Returns a copy that is safe to show, with every secret part replaced by `(sensitive)`, and
+    /// without private keys.
     pub fn redacted(&self) -> Value {
-        if self.has_secret() { self.redacted_copy() } else { self.clone() }
+        let value = if self.has_secret() { self.redacted_copy() } else { self.clone() };
+        private_keys::redact_value(&value).unwrap_or(value)
     }
 
     /// Returns a deep copy with every secret replaced by `(sensitive)`.

@@ -6,6 +6,7 @@ use crate::agent::{inject_drift, panics, removal_size};
 use crate::registry;
 use contract::module::{Foresight, Module};
 use host::Host;
+use host::files::private_text::TextSource;
 use host::files::sync_new_files;
 use host::ledger::{self, ModuleRegistry, RunLog, TaskSecrets, TrackedTask};
 use host::overlay::creators::{HostObject, PossibleEffects};
@@ -99,6 +100,14 @@ pub(super) fn handle_request(
     records.secrets = TaskSecrets::take_from(&mut request);
     let traits = registry::traits(&request.module);
     host.begin_undo_recording(&mut request, &records.secrets, traits);
+    let text_source = if ledger::is_query(&request) {
+        TextSource::Records
+    } else if traits.owns_files {
+        TextSource::Task
+    } else {
+        TextSource::Arguments(request.args.clone())
+    };
+    host.set_text_source(text_source, records.secrets.hides_diff());
     let mut response = if ledger::is_query(&request) {
         records.ledger.handle_query(
             host,

@@ -9,6 +9,7 @@ use language::vault::REDACTED;
 use protocol::change::{Action, DIRECTORY_CONTENTS_FIELD, OR_NEWER_SUFFIX, PartialContent};
 use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD, is_path_kind as is_path};
 use protocol::value::Value;
+use protocol::withheld::NOT_SHOWN;
 use std::collections::HashMap;
 use std::path::Path;
 
@@ -240,24 +241,53 @@ fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> boo
             (fingerprint.before.is_some(), fingerprint.after.is_some())
         });
     let values_match = |is_known: bool, planned: &Value, current: &Value| {
-        let (planned, current) = (planned.to_json(), current.to_json());
+        if planned.as_str().zip(current.as_str()).is_some_and(|(a, b)| matches_shown_part(a, b)) {
+            return true;
+        }
+        let (planned, current) = (planned.redacted().to_json(), current.to_json());
         planned == current || !is_known && planned == Value::unknown("").to_json()
     };
     match (&planned.diff, &current.diff) {
+        // Earlier releases showed what is now withheld. The fingerprints still cover it.
+        _ if current.after.as_str() == Some(NOT_SHOWN)
+            || current.before.as_str() == Some(NOT_SHOWN)
+                && matches!(current.after, Value::Null) =>
+        {
+            true
+        }
+        (Some(_), None)
+            if current.after.as_str() == Some(REDACTED)
+                && planned.diff.as_ref().is_some_and(|diff| diff.contains(REDACTED)) =>
+        {
+            true
+        }
         (None, None) => {
             values_match(is_before_known, &planned.before, &current.before)
                 && values_match(is_after_known, &planned.after, &current.after)
         }
-        (Some(planned), Some(current)) if is_before_known => planned == current,
+        (Some(planned), Some(current)) if is_before_known => matches_shown_part(planned, current),
         // If the old content was unknown, the plan showed the whole text, which must contain every
         // line found now.
         (Some(planned), Some(current)) => {
             let planned = lines_after(planned);
-            lines_after(current).iter().all(|(number, line)| planned.get(number) == Some(line))
+            lines_after(current).iter().all(|(number, line)| {
+                planned.get(number).is_some_and(|planned| matches_shown_part(planned, line))
+            })
         }
         (None, Some(_)) => !is_after_known || !is_before_known,
         (Some(_), None) => !is_before_known,
     }
+}
+
+/// Returns true if two texts are equal, apart from what `current` withholds.
+fn matches_shown_part(planned: &str, current: &str) -> bool {
+    let matches = |(planned, current): (&str, &str)| {
+        planned == current
+            || current.contains(NOT_SHOWN)
+                && partial_match::matches_pattern(&current.replace(NOT_SHOWN, REDACTED), planned)
+    };
+    let (planned, current) = (planned.split('\n'), current.split('\n'));
+    planned.clone().count() == current.clone().count() && planned.zip(current).all(matches)
 }
 
 /// Returns true if the current text matches the part that the plan showed. Content that neither
@@ -274,7 +304,9 @@ fn matches_known_part(planned: &PlannedField, current: &PlannedField) -> bool {
         (None, None, Some(PartialContent::Gaps)) => {
             match (planned.after.as_str(), current.after.as_str()) {
                 (Some(planned), Some(current)) => {
-                    current.contains(REDACTED) || partial_match::matches_pattern(planned, current)
+                    current.contains(REDACTED)
+                        || current.contains(NOT_SHOWN)
+                        || partial_match::matches_pattern(planned, current)
                 }
                 _ => true,
             }

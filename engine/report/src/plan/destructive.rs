@@ -56,6 +56,7 @@ impl DestructiveChange<'_> {
 pub(crate) struct DestructiveAction<'a> {
     pub(crate) task: TaskLabel<'a>,
     pub(crate) kind: &'a str,
+    pub(crate) delegate: Option<&'a str>,
     pub(crate) is_drift: bool,
     destruction: Destruction,
     is_unknown: bool,
@@ -122,6 +123,7 @@ pub(crate) fn collect<'a>(
             let action = DestructiveAction {
                 task: outline.task_label(task),
                 kind: &change.kind,
+                delegate: row.delegate.as_deref(),
                 is_drift: overview.annotations.is_drift(play_index, task_index, host, Some(number)),
                 destruction,
                 is_unknown: row.is_unknown(),

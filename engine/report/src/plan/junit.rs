@@ -4,6 +4,7 @@
 //! The format has no formal standard, so this uses only what Jenkins and GitLab read: `testsuites`,
 //! `testsuite`, and `testcase` with `failure`, `skipped` and `system-out`.
 
+use super::outline::format_machines;
 use super::overview::Overview;
 use plan::event::Status;
 use plan::rules::Verdict;
@@ -35,8 +36,9 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
         );
         for task in &play.tasks {
             for (host, row) in &task.hosts {
+                let host = format_machines(host.clone(), row.delegate.as_deref());
                 let (name, host, location) =
-                    (escape_xml(&task.name), escape_xml(host), escape_xml(&task.place));
+                    (escape_xml(&task.name), escape_xml(&host), escape_xml(&task.place));
                 let _ =
                     write!(out, "    <testcase name=\"{name} ({location})\" classname=\"{host}\"");
                 let body = testcase_body(row);

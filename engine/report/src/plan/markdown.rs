@@ -83,8 +83,12 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
         } else {
             format!("Hosts: {}\n", escape_inline(&all_names))
         };
-        let count =
-            if hosts.len() > 1 { format!(" ({} hosts)", hosts.len()) } else { String::new() };
+        let count = if hosts.len() > 1 && section.delegate.is_none() {
+            format!(" ({} hosts)", hosts.len())
+        } else {
+            String::new()
+        };
+        let names = outline::format_machines(names, section.delegate);
         let title = format!("<b>{}</b>{count}", escape_within_html(&names));
         sections.push(Section { heading: std::mem::take(&mut heading), title, body, hosts: list });
     }

@@ -11,9 +11,11 @@ use plan::unified_diff::unified;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
 use protocol::value::Value;
+use protocol::withheld::NOT_SHOWN;
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::hash::Hash;
+use terminal::escape::escape_single_line;
 
 /// If a task changes more resources than this on a host, as when unpacking an archive, its list of
 /// new resources is truncated.
@@ -32,6 +34,8 @@ pub(crate) struct TaskSummary<'a> {
     pub(crate) group: Group<'a>,
     /// The task.
     pub(crate) task: TaskLabel<'a>,
+    /// The machine that changes, if the task is delegated.
+    pub(crate) delegate: Option<&'a str>,
     /// True if the task failed on the host.
     pub(crate) failed: bool,
     /// The rendered changes.
@@ -74,7 +78,17 @@ pub(crate) enum Group<'a> {
 /// A set of hosts, and the indices of the entries that exactly these hosts share.
 pub(crate) struct Section<'a> {
     pub(crate) hosts: Vec<&'a str>,
+    /// The machine that the entries change, if the hosts delegate them.
+    pub(crate) delegate: Option<&'a str>,
     pub(crate) entry_indices: Vec<usize>,
+}
+
+/// Names the machines that change: the formatted `hosts`, or else their delegate.
+pub(crate) fn format_machines(hosts: String, delegate: Option<&str>) -> String {
+    match delegate {
+        Some(delegate) => format!("{} (delegated from {hosts})", escape_single_line(delegate)),
+        None => hosts,
+    }
 }
 
 /// The deduplicated entries of all hosts, grouped into sections.
@@ -112,10 +126,30 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
             unique_entries,
             sections: sections
                 .into_iter()
-                .map(|(hosts, entry_indices)| Section { hosts, entry_indices })
+                .map(|(hosts, entry_indices)| Section { hosts, delegate: None, entry_indices })
                 .collect(),
             unchanged_hosts,
         }
+    }
+
+    /// Moves the entries of each delegate to sections of their own.
+    pub(crate) fn split_by_delegate(mut self, delegate_of: impl Fn(&T) -> Option<&'a str>) -> Self {
+        for Section { hosts, entry_indices, .. } in std::mem::take(&mut self.sections) {
+            let mut by_delegate: IndexMap<Option<&str>, Vec<usize>> = IndexMap::new();
+            for index in entry_indices {
+                by_delegate
+                    .entry(delegate_of(&self.unique_entries[index]))
+                    .or_default()
+                    .push(index);
+            }
+            self.sections.extend(by_delegate.into_iter().map(|(delegate, entry_indices)| {
+                Section { hosts: hosts.clone(), delegate, entry_indices }
+            }));
+        }
+        let delegates: IndexSet<&str> =
+            self.sections.iter().filter_map(|section| section.delegate).collect();
+        self.unchanged_hosts.retain(|host| !delegates.contains(host));
+        self
     }
 
     /// Returns the entries of a section, in order.
@@ -201,7 +235,8 @@ impl<'a> Outline<'a> {
             let summarize =
                 |host: &'a str| (host, self.summarize_host(host, overview, part, &render));
             let hosts = self.plan.hosts().into_iter().map(summarize);
-            parts.push((part, Sections::of(generalize_host_names(hosts))));
+            let sections = Sections::of(generalize_host_names(hosts));
+            parts.push((part, sections.split_by_delegate(|summary| summary.delegate)));
         }
         let unchanged = unchanged_in_all(parts.iter().map(|(_, sections)| sections));
         (parts, unchanged)
@@ -237,8 +272,13 @@ impl<'a> Outline<'a> {
                     (false, Some(role)) => Group::Role(role),
                     (false, None) => Group::Play,
                 };
-                let summary =
-                    TaskSummary { group, task: label, failed: row.failed, rendered: String::new() };
+                let summary = TaskSummary {
+                    group,
+                    task: label,
+                    delegate: row.delegate.as_deref(),
+                    failed: row.failed,
+                    rendered: String::new(),
+                };
                 let pieces = render(&summary, task, &selected).into_iter();
                 summaries
                     .extend(pieces.map(|rendered| TaskSummary { rendered, ..summary.clone() }));
@@ -497,6 +537,7 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
             (None, format_value(&field.after))
         }
         Action::Delete => (None, format_value(&field.before)),
+        _ if field.after.as_str() == Some(NOT_SHOWN) => (None, NOT_SHOWN.to_owned()),
         Action::Update if !is_unknown_value(&field.before) => {
             (Some(format_value(&field.before)), format_value(&field.after))
         }
@@ -550,7 +591,7 @@ pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
     if field.name != "content"
         || is_partial
         || is_unknown_value(&field.after)
-        || matches!(field.after.as_str(), Some(AS_DECLARED | plan::HIDDEN_CHANGE))
+        || matches!(field.after.as_str(), Some(AS_DECLARED | NOT_SHOWN | plan::HIDDEN_CHANGE))
     {
         return None;
     }

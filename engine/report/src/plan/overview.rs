@@ -56,6 +56,7 @@ pub(crate) struct Failure<'a> {
     /// The first line of the reason, as the first host reported it.
     pub(crate) reason: &'a str,
     pub(crate) hosts: Vec<&'a str>,
+    pub(crate) delegate: Option<&'a str>,
 }
 
 impl<'a> Overview<'a> {
@@ -188,13 +189,14 @@ impl<'a> Overview<'a> {
 
     /// Returns the failures that stop hosts.
     pub(crate) fn failures(&self) -> Vec<Failure<'a>> {
-        let mut failures: IndexMap<(&str, String), Failure<'a>> = IndexMap::new();
+        let mut failures: IndexMap<(&str, Option<&str>, String), Failure<'a>> = IndexMap::new();
         for HostResult { task, host, row, .. } in self.plan.results() {
             if row.failed {
                 let reason = row.reason.as_deref().and_then(|text| text.lines().next());
                 let reason = reason.unwrap_or_default();
-                let key = (task.place.as_str(), normalize_for_grouping(reason, host));
-                let new = || Failure { task, reason, hosts: Vec::new() };
+                let delegate = row.delegate.as_deref();
+                let key = (task.place.as_str(), delegate, normalize_for_grouping(reason, host));
+                let new = || Failure { task, reason, hosts: Vec::new(), delegate };
                 failures.entry(key).or_insert_with(new).hosts.push(host);
             }
         }
@@ -248,7 +250,8 @@ fn counts_by_host(plan: &Plan) -> HashMap<&str, Counts> {
         let Totals { update, delete, run, unknown, failed, unreachable, .. } = totals;
         let counts = [failed + unreachable, delete, create, update, run, unknown];
         if counts.iter().any(|count| *count > 0) {
-            let host_counts = by_host.entry(host).or_default();
+            let host_counts =
+                by_host.entry(if row.failed { host } else { row.machine(host) }).or_default();
             host_counts.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
         }
     }

@@ -143,7 +143,8 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
             let _ = writeln!(out, "{}{none_suffix}\n", style.paint.bold(&format!("{heading}:")));
         }
         for section in &part_sections.sections {
-            write_prose(&mut out, &style.paint.bold(&format_hosts(&section.hosts)));
+            let title = outline::format_machines(format_hosts(&section.hosts), section.delegate);
+            write_prose(&mut out, &style.paint.bold(&title));
             for (at, (group, summaries)) in
                 outline::group_by_heading(part_sections.entries_in(section)).into_iter().enumerate()
             {

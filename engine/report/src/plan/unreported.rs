@@ -1,5 +1,6 @@
 //! Lists what a plan's tasks do without reporting a change.
 
+use super::outline::format_machines;
 use super::text::format_hosts;
 use plan::unreported::Unreported;
 use std::fmt::Write;
@@ -14,10 +15,10 @@ const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
 fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, String, String) {
     let action = &entry.action;
     let hosts: Vec<&str> = entry.hosts.iter().map(String::as_str).collect();
-    let hosts = if hosts.len() == host_count {
+    let hosts = if hosts.len() == host_count && action.delegate.is_none() {
         String::new()
     } else {
-        format!(" on {}", format_hosts(&hosts))
+        format!(" on {}", format_machines(format_hosts(&hosts), action.delegate.as_deref()))
     };
     let sign = if action.unknown { "?" } else { "!" };
     (

@@ -7,6 +7,7 @@ pub(crate) mod ledgers;
 pub(crate) mod prune;
 mod undo;
 
+use crate::apply::outcome::disclosure::without_private_keys;
 use crate::apply::run::Run;
 use plan::event::{Event, TaskInfo, TaskResult};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -50,6 +51,6 @@ fn report_result(run: &Run, task: Arc<TaskInfo>, host: &str, result: TaskResult)
     run.observer.observe(&Event::TaskDone {
         task,
         host: host.to_owned(),
-        result: Arc::new(result),
+        result: Arc::new(without_private_keys(result)),
     });
 }

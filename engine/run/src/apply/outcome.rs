@@ -2,6 +2,7 @@
 
 pub(crate) mod action_result;
 pub(crate) mod diff;
+pub(crate) mod disclosure;
 pub(crate) mod hidden_names;
 pub(crate) mod output_limit;
 pub(crate) mod redacted_urls;
@@ -14,6 +15,7 @@ use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::{Action, Change};
+use protocol::value::private_keys;
 use protocol::value::{Map, Value, python_lines};
 use std::sync::Arc;
 use std::time::Duration;
@@ -71,6 +73,7 @@ pub(crate) struct UnreportedChange {
     pub(crate) change: Change,
     /// True if whether the task runs, or its arguments, are known only after apply.
     pub(crate) unknown: bool,
+    pub(crate) delegate: Option<String>,
 }
 
 /// The return key that an action sets if even the keys of its result are unknown at plan time.
@@ -354,6 +357,9 @@ impl TaskOutcome {
         self.message = text(self.message);
         self.hint = text(self.hint);
         self.delegate = text(self.delegate);
+        self.unreported
+            .iter_mut()
+            .for_each(|action| action.delegate = text(action.delegate.take()));
         self.problem = self
             .problem
             .map(|problem| Arc::new(redaction.redact_diagnostic(problem.as_ref().clone())));
@@ -438,18 +444,22 @@ impl TaskOutcome {
     /// Stops reporting the task's changes, because the playbook declares that it changes nothing.
     pub(crate) fn suppress_changes(&mut self) {
         let unknown = self.status == Status::Unknown;
-        self.unreported
-            .extend(self.changes.drain(..).map(|change| UnreportedChange { change, unknown }));
+        self.unreported.extend(self.changes.drain(..).map(|change| UnreportedChange {
+            change,
+            unknown,
+            delegate: self.delegate.clone(),
+        }));
     }
 
     /// Returns the unreported actions for observers, with secrets redacted.
     pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = UnreportedChange> {
-        self.unreported.iter().map(|UnreportedChange { change, unknown }| {
-            let change =
-                Change::new(change.action, &change.kind, url_passwords::redact(&change.name));
+        self.unreported.iter().map(|UnreportedChange { change, unknown, delegate }| {
+            let name = url_passwords::redact(&change.name);
+            let change = Change::new(change.action, &change.kind, private_keys::redact(&name));
             UnreportedChange {
                 change: if self.hidden { hide_change(&change, Value::into_secret) } else { change },
                 unknown: *unknown,
+                delegate: delegate.clone(),
             }
         })
     }
@@ -512,7 +522,7 @@ impl TaskOutcome {
                 .map(|change| redact_origin(&hide_change(change, |_| REDACTED.into())))
                 .collect()
         };
-        TaskResult {
+        disclosure::without_private_keys(TaskResult {
             status: self.status,
             changed: if self.is_replayed { Changed::No } else { self.changed },
             ignored: self.ignored,
@@ -539,7 +549,7 @@ impl TaskOutcome {
             quiet: self.quiet,
             looped: self.is_loop_result,
             earlier: self.is_replayed,
-        }
+        })
     }
 }
 

@@ -15,8 +15,9 @@ pub(crate) mod unknown;
 
 use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
-use crate::apply::module::target::empty_delegate_error;
+use crate::apply::module::target::{changed_delegate, empty_delegate_error};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
+use crate::apply::outcome::disclosure::apply_diff_keyword;
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
@@ -353,6 +354,18 @@ impl TaskContext<'_> {
         }
         let mut outcome = self.fail_if_target_unknown(self.run_if_condition_holds(scope).await);
         self.mark_failure_unknown(scope, &mut outcome);
+        // Only a result that a host has returned names its delegate already.
+        let is_reported =
+            !outcome.changes.is_empty() || !matches!(outcome.status, Status::Ok | Status::Skipped);
+        if is_reported && outcome.delegate.is_none() {
+            outcome.delegate = changed_delegate(self, scope);
+        }
+        let diff = if outcome.status == Status::Skipped { None } else { self.evaluate_diff(scope) };
+        apply_diff_keyword(&mut outcome.changes, diff);
+        // Some modules return a diff even if none was requested.
+        if let Some(returned) = outcome.value.get("diff").filter(|_| diff == Some(false)).cloned() {
+            outcome.set_result_entry("diff", returned.into_secret());
+        }
         self.redact_outcome(self.suppress_uncertain_changes(outcome))
     }
 
@@ -381,12 +394,13 @@ impl TaskContext<'_> {
         if self.run.live || self.run.settings.sealer.is_none() {
             return;
         }
-        for UnreportedChange { change, unknown } in outcome.redacted_unreported() {
-            self.run.observer.notice(&Notice::Unreported {
-                task: self.task_info.clone(),
-                host: self.host.to_owned(),
-                change,
-                unknown,
+        for UnreportedChange { change, unknown, delegate } in outcome.redacted_unreported() {
+            let (task, host) = (self.task_info.clone(), self.host.to_owned());
+            self.run.observer.notice(&match delegate {
+                Some(delegate) => {
+                    Notice::UnreportedOnDelegate { task, host, delegate, change, unknown }
+                }
+                None => Notice::Unreported { task, host, change, unknown },
             });
         }
     }

@@ -153,11 +153,12 @@ fn describe_untriggered_handler(handler: &Difference) -> String {
 fn describe_removed(old: &Declaration) -> String {
     let module = playbook::short_name(&old.origin.module);
     let resource = format!("{} {}", old.kind, old.name.lines().next().unwrap_or_default());
-    let resource = resource.trim_end();
+    let delegate = old.delegate.as_ref().map(|name| format!(" (on {name})")).unwrap_or_default();
+    let resource = format!("{}{delegate}", resource.trim_end());
     match old.category {
         _ if old.action == Action::Delete => format!("removal of {resource}"),
         Category::Rule if old.kind != module => format!("{module} in {resource}"),
-        _ => resource.to_owned(),
+        _ => resource,
     }
 }
 

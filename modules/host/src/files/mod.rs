@@ -9,6 +9,8 @@ pub mod edit;
 pub mod encoding;
 mod perform;
 mod prediction;
+#[doc(hidden)]
+pub mod private_text;
 pub mod remove;
 pub(crate) mod symlink_safety;
 mod syncing;

@@ -13,6 +13,7 @@ use crate::accounts::{parse_group, parse_passwd};
 use crate::files::attributes::path_info::format_mode;
 use crate::files::content::desired::{AS_DECLARED, display_content};
 use crate::files::edit::crontabs::Crontab;
+use crate::files::private_text::TextSource;
 use crate::files::{FileKind, Stat, encoding};
 use crate::formats::digest as file_digest;
 use crate::overlay::OverlayEntry;
@@ -241,11 +242,15 @@ impl PartIndexCache {
         Ok(Some(match recorded.text.as_ref().filter(|_| !is_secret) {
             Some(text) => {
                 let display = |text: String| display_content(&encoding::to_raw_bytes(&text), false);
-                change.field(
+                let mut change = change.field(
                     "content",
                     display(found.container.to_text()),
                     display(found.container.with_part(&found.ranges, Some(text))),
-                )
+                );
+                let is_private = container_id.path().is_none_or(|path| host.is_private_file(&path));
+                host.set_text_source(entry.text_source(), entry.hides_diff);
+                host.withhold_private_text(&mut change, is_private);
+                change
             }
             None => change.field(
                 &entry.kind,
@@ -253,6 +258,14 @@ impl PartIndexCache {
                 AS_DECLARED,
             ),
         }))
+    }
+}
+
+impl ResourceRecord {
+    /// Returns the text that a task has declared for this part of a file.
+    pub(super) fn text_source(&self) -> TextSource {
+        let text = self.content.as_ref().and_then(|content| content.text.as_deref());
+        TextSource::Arguments(text.map(|text| ("text".into(), text.into())).into_iter().collect())
     }
 }
 
@@ -301,7 +314,11 @@ pub(super) fn path_difference(
             change.field("target", current_target, content.text.as_deref().unwrap_or(MASK))
         } else {
             let (before, after) = content_diff(host, path, task)?;
-            change.field("content", before, after)
+            let is_private = after.as_str() != Some(AS_DECLARED) && host.is_private_file(path);
+            let mut change = change.field("content", before, after);
+            host.set_text_source(TextSource::Task, entry.hides_diff);
+            host.withhold_private_text(&mut change, is_private);
+            change
         };
     }
     if let Some(recorded) = entry.permissions {

@@ -7,12 +7,14 @@ use super::model::{
     TaskSummary, is_path_kind,
 };
 use super::replay::{self, ModuleRegistry};
+use crate::files::private_text::TextSource;
 use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
 use crate::{CONTENT_NOT_RECORDED, Host};
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
 use protocol::outcome::{Failure, ModuleError};
+use protocol::withheld::withhold_content;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -125,6 +127,10 @@ impl<'a> DriftChecker<'a> {
         let is_compared = !has_named_resources
             && task.primary_claims().next().is_some()
             && task.version1_resources.is_none();
+        host.set_text_source(
+            TextSource::Arguments(task.arguments().unwrap_or_default()),
+            task.hides_diff,
+        );
         match task.check {
             DriftCheck::StateOnly => {}
             DriftCheck::Impossible => {
@@ -151,6 +157,9 @@ impl<'a> DriftChecker<'a> {
                 }
                 Some(Err(_)) => {}
             },
+        }
+        if task.hides_diff {
+            result.differences.iter_mut().for_each(|(_, change)| withhold_content(change));
         }
         result.differences.retain(|(id, change)| {
             let id =

@@ -326,6 +326,8 @@ fn update_entry(
         entry.kind.clone_from(&finding.kind);
     }
     entry.secret = finding.secret || entry.secret && !finding.sets_content;
+    entry.hides_diff =
+        declaration.task.hides_diff || entry.hides_diff && id.is_path() && !finding.sets_content;
     entry.absent = finding.absent;
     if finding.secret_components.is_some() || entry.secret_components.is_none() {
         entry.name.clone_from(&finding.name);

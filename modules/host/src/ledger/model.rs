@@ -3,6 +3,7 @@
 use super::parts::FilePartKind;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
+use protocol::value::private_keys;
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
@@ -97,6 +98,9 @@ pub(super) struct ResourceRecord {
     /// True if the content is secret.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) secret: bool,
+    /// True if it holds text from a task with `diff: false`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) hides_diff: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) removal: RemovalPolicy,
     /// The account that this path was created with. The path stays as long as the account does.
@@ -193,6 +197,9 @@ pub(super) struct TaskRecord {
     pub(super) args: Option<serde_json::Value>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) environment: Vec<(String, String)>,
+    /// True if the task has `diff: false`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) hides_diff: bool,
     /// The working directory of a task on the controller.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) directory: Option<PathBuf>,
@@ -463,7 +470,7 @@ impl RecordedContent {
     pub(super) fn of_text(text: &str, is_secret: bool) -> RecordedContent {
         RecordedContent {
             digest: Some(digest(text)),
-            text: (!is_secret).then(|| text.to_owned()),
+            text: (!is_secret && !private_keys::is_in(text)).then(|| text.to_owned()),
             file_stamp: None,
         }
     }

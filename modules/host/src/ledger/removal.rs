@@ -292,6 +292,7 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
     }
     let path = container.path().unwrap_or_default();
     let path = path_for_change(host, orphan, &path);
+    host.set_text_source(orphan.entry.text_source(), orphan.entry.hides_diff);
     if orphan.entry.secret {
         host.with_hidden_content("(without a secret entry)", |host| {
             delete(host, &orphan.id, path, &orphan.container_name)

@@ -23,6 +23,7 @@ pub struct TaskSecrets {
     /// Longest first. `None` if the controller did not list any.
     texts: Option<Vec<String>>,
     is_no_log: bool,
+    hides_diff: bool,
 }
 
 impl TaskSecrets {
@@ -39,20 +40,35 @@ impl TaskSecrets {
         let texts = texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(Value::str);
         request.args.insert(
             TaskSecrets::ARGUMENT.into(),
-            Value::list([Value::Bool(is_no_log), Value::list(texts)]),
+            Value::map([("no_log", Value::Bool(is_no_log)), ("texts", Value::list(texts))]),
         );
+    }
+
+    /// Marks a request as that of a task with `diff: false`. Call it after `attach`.
+    #[doc(hidden)]
+    pub fn attach_hidden_diff(request: &mut Request) {
+        let argument = request.args.entry(TaskSecrets::ARGUMENT.into()).or_default();
+        let mut entries = argument.as_map().cloned().unwrap_or_default();
+        entries.insert("hides_diff".into(), true.into());
+        *argument = entries.into();
+    }
+
+    /// Returns true if the task has `diff: false`.
+    #[doc(hidden)]
+    pub fn hides_diff(&self) -> bool {
+        self.hides_diff
     }
 
     /// Removes the list of secrets from a request.
     pub fn take_from(request: &mut Request) -> TaskSecrets {
-        let value = request.args.shift_remove(TaskSecrets::ARGUMENT);
-        let Some([is_no_log, texts]) = value.as_ref().and_then(Value::as_list) else {
-            return TaskSecrets::default();
-        };
-        let mut texts: Vec<String> =
-            texts.as_list().unwrap_or_default().iter().map(Value::to_string).collect();
-        texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
-        TaskSecrets { texts: Some(texts), is_no_log: is_no_log.truthy() }
+        let value = request.args.shift_remove(TaskSecrets::ARGUMENT).unwrap_or_default();
+        let texts = value.get("texts").and_then(Value::as_list).map(|texts| {
+            let mut texts: Vec<String> = texts.iter().map(Value::to_string).collect();
+            texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
+            texts
+        });
+        let is_set = |name: &str| value.get(name).is_some_and(Value::truthy);
+        TaskSecrets { texts, is_no_log: is_set("no_log"), hides_diff: is_set("hides_diff") }
     }
 
     /// Returns the secrets in a name. A whole path that was rendered from another secret is left

@@ -153,6 +153,15 @@ impl Ledger {
         secret.map(|path| crate::normalize_path(&path)).collect()
     }
 
+    /// Returns the paths of the files that tasks with `diff: false` have written.
+    pub(crate) fn files_with_hidden_diffs(&self) -> impl Iterator<Item = String> {
+        let entries = self.deployments.iter().flat_map(|deployment| &deployment.resources);
+        entries
+            .filter(|(_, entry)| entry.hides_diff && !entry.absent)
+            .filter_map(|(id, _)| id.container().unwrap_or(id).path())
+            .map(|path| crate::normalize_path(&path))
+    }
+
     /// Returns the projects and hosts that have current tasks.
     pub(crate) fn deployment_names(&self) -> Vec<OwnerOverlap> {
         let summarise = |deployment: &Deployment| {

@@ -16,6 +16,7 @@ use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::ledger::TaskOwner;
 use protocol::messages::Request;
 use protocol::outcome::ModuleError;
+use protocol::value::private_keys;
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
@@ -140,12 +141,18 @@ impl TrackedTask {
         if let Some(record) = &request.record {
             declaration.owner =
                 Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });
-            declaration.has_secrets = record.secret;
+            let has_key = request.environment.iter().any(|(_, value)| private_keys::is_in(value));
+            declaration.has_secrets = record.secret || has_key;
             declaration.task = TaskRecord {
                 name: record.name.clone(),
                 place: record.place.clone(),
                 invocation_digest: record.identity.clone(),
-                environment: if record.secret { Vec::new() } else { request.environment.clone() },
+                hides_diff: secrets.hides_diff(),
+                environment: if declaration.has_secrets {
+                    Vec::new()
+                } else {
+                    request.environment.clone()
+                },
                 directory: request.folder.clone(),
                 task_id: request.declarer.clone(),
                 handlers: request
@@ -220,7 +227,9 @@ impl TrackedTask {
             key: digest(key),
         };
         // The text of a line is its name.
-        let is_name_secret = is_secret && matches!(part.kind, FilePartKind::Lines(_))
+        let is_name_secret = (is_secret || self.secrets.hides_diff())
+            && matches!(part.kind, FilePartKind::Lines(_))
+            || private_keys::is_in(&part.label.1)
             || self.secrets.any_contains(&part.label.1);
         let name = if is_name_secret {
             super::secret_names::MASK.to_owned()
@@ -367,9 +376,11 @@ fn recorded_arguments(
         }
     }
     let json = Value::from(args).to_json();
+    let text = json.to_string();
     (declaration.task.check != DriftCheck::Impossible
-        && json.to_string().len() <= MAX_ARGUMENT_BYTES)
-        .then_some(json)
+        && text.len() <= MAX_ARGUMENT_BYTES
+        && !private_keys::is_in(&text))
+    .then_some(json)
 }
 
 impl Host {

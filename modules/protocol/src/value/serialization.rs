@@ -10,6 +10,7 @@ use std::sync::Arc;
 /// Keys that mark unknown and secret values on the wire. No key in a playbook starts with NUL.
 const UNKNOWN_KEY: &str = "\0unknown";
 const SECRET_KEY: &str = "\0secret";
+const WITHHELD_KEY: &str = "\0withheld";
 /// The key of a secret's displayable form. It precedes the secret's key.
 const REDACTED_FORM_KEY: &str = "\0shown";
 /// The key that marks the digits of an integer beyond 64 bits.
@@ -55,7 +56,8 @@ impl Serialize for Value {
                 if let Some(redacted_form) = v.redacted_form() {
                     map.serialize_entry(REDACTED_FORM_KEY, redacted_form.as_ref())?;
                 }
-                map.serialize_entry(SECRET_KEY, v.reveal())?;
+                let key = if self.is_withheld() { WITHHELD_KEY } else { SECRET_KEY };
+                map.serialize_entry(key, v.reveal())?;
                 map.end()
             }
         }
@@ -115,6 +117,9 @@ impl<'de> Deserialize<'de> for Value {
                             return Ok(v.as_str().and_then(Value::parse_integer).unwrap_or(v));
                         }
                         Some(REDACTED_FORM_KEY) => redacted_form = Some(v),
+                        Some(WITHHELD_KEY) => {
+                            return Ok(v.withheld(redacted_form.as_ref().map(Value::to_string)));
+                        }
                         Some(SECRET_KEY) => {
                             return Ok(match redacted_form.as_ref().and_then(Value::as_str) {
                                 Some(redacted_form) => v.into_secret_shown_as(redacted_form),

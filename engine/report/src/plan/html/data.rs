@@ -180,6 +180,7 @@ fn build_data<'a>(
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
     let (mut rows, mut diffs) = (IndexSet::new(), IndexSet::new());
     let mut rows_by_host: HashMap<(&str, bool), Vec<usize>> = HashMap::new();
+    let mut delegates_by_row: HashMap<usize, &str> = HashMap::new();
     for (play_number, play) in plan.plays.iter().enumerate() {
         let first = tasks.len();
         for task in &play.tasks {
@@ -204,6 +205,7 @@ fn build_data<'a>(
                         overview.annotations.is_drift(play_number, number - first, host, change);
                     let (at, _) =
                         rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
+                    delegates_by_row.extend(row.delegate.as_deref().map(|name| (at, name)));
                     rows_by_host.entry((host.as_str(), is_drift)).or_default().push(at);
                 }
             }
@@ -219,11 +221,14 @@ fn build_data<'a>(
         let part_sections =
             Sections::of(hosts.iter().map(|host| {
                 (*host, rows_by_host.remove(&(*host, part.is_drift)).unwrap_or_default())
-            }));
+            }))
+            .split_by_delegate(|row| delegates_by_row.get(row).copied());
         groups.extend(part_sections.sections.iter().map(|section| Group {
             part: number,
-            title:
+            title: outline::format_machines(
                 escape::escape_single_line(&format_hosts_abbreviated(&section.hosts)).into_owned(),
+                section.delegate,
+            ),
             rows: part_sections.entries_in(section).into_iter().copied().collect(),
             hosts: section.hosts.iter().filter_map(|host| hosts.get_index_of(host)).collect(),
         }));

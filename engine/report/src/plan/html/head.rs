@@ -1,7 +1,7 @@
 //! The summary at the top of the page, which is readable without the page's script.
 
 use crate::plan::destructive::{self, DestructiveChange};
-use crate::plan::outline::{Outline, TaskLabel};
+use crate::plan::outline::{Outline, TaskLabel, format_machines};
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
 use crate::plan::text::format_hosts_abbreviated;
 use std::fmt::Write;
@@ -18,7 +18,7 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
         failures.push(format!(
             "<code>{}</code> {}",
             escape_html(failure.reason),
-            hosts_and_task_line(&failure.hosts, outline.task_label(failure.task))
+            hosts_and_task_line(&failure.hosts, failure.delegate, outline.task_label(failure.task))
         ));
     }
     let mut undeclared = Vec::new();
@@ -110,12 +110,13 @@ fn destructive_item(entry: &DestructiveChange<'_>) -> String {
         let _ = write!(out, " <b>{size}</b>");
     }
     let drift = if action.is_drift { ", as drift" } else { "" };
-    format!("{out}{drift} {}", hosts_and_task_line(hosts, action.task))
+    format!("{out}{drift} {}", hosts_and_task_line(hosts, action.delegate, action.task))
 }
 
 /// Returns the line that names the hosts and the task of an entry.
-fn hosts_and_task_line(hosts: &[&str], task: TaskLabel<'_>) -> String {
-    let text = format!("{} — {} ({})", format_hosts_abbreviated(hosts), task.name, task.location);
+fn hosts_and_task_line(hosts: &[&str], delegate: Option<&str>, task: TaskLabel<'_>) -> String {
+    let machines = format_machines(format_hosts_abbreviated(hosts), delegate);
+    let text = format!("{machines} — {} ({})", task.name, task.location);
     format!("<div class=\"quiet\">{}</div>", escape_html(&text))
 }
 

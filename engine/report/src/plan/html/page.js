@@ -121,7 +121,7 @@
     if (list.childElementCount) box.append(list);
     for (const field of of.f ?? []) if (field.d !== undefined) box.append(make("div", "quiet", field.n), diff(data.texts[field.d]));
     const from = task(of);
-    box.append(make("p", "quiet", `${from.h ? "handler, " : ""}${from.m} at ${from.p}${of.w ? `, done by ${of.w}` : ""}`));
+    box.append(make("p", "quiet", `${from.h ? "handler, " : ""}${from.m} at ${from.p}${of.w ? `, on ${of.w}` : ""}`));
     return box;
   };
   const resource = (number, open) => {
@@ -182,16 +182,18 @@
     }
     return parts;
   };
+  // All rows of a group have the same delegate.
+  const machines = (of) => row(of.rows[0]).w ? [row(of.rows[0]).w] : hosts(of.hosts);
   const group = (of, open) => {
     const names = hosts(of.hosts);
     const title = make("h2", "", of.title);
     const summary = make("summary", "", title);
-    if (names.length > 1) summary.append(make("span", "quiet", `${names.length} hosts`));
+    if (machines(of).length > 1) summary.append(make("span", "quiet", `${names.length} hosts`));
     summary.append(tally(of.found));
     const box = make("details", "group", summary);
     const fill = () => {
       if (!box.open || box.childElementCount > 1) return;
-      if (of.title !== names.join(", ")) box.append(make("p", "names quiet", names.join(", ")));
+      if (!of.title.includes(names.join(", "))) box.append(make("p", "names quiet", names.join(", ")));
       const rows = make("div", "rows");
       box.append(rows);
       const parts = arranged(of.found, view.texts || of.found.length <= 40);
@@ -207,12 +209,12 @@
     let count = 0;
     const reached = new Set();
     for (const of of data.groups) {
-      if (view.host && !hosts(of.hosts).some((name) => name.toLowerCase().includes(view.host))) continue;
+      if (view.host && ![...machines(of), ...hosts(of.hosts)].some((name) => name.toLowerCase().includes(view.host))) continue;
       const found = of.rows.filter((number) => fits(row(number)));
       if (!found.length) continue;
       groups.push({ ...of, found });
       count += found.length * of.hosts.length;
-      for (const host of of.hosts) reached.add(host);
+      for (const host of machines(of)) reached.add(host);
     }
     at("count").textContent = count ? `${count} ${count === 1 ? "entry" : "entries"} on ${reached.size} host${reached.size === 1 ? "" : "s"}` : "Nothing to show.";
     const items = [];

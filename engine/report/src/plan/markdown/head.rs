@@ -2,7 +2,7 @@
 
 use super::{fit, format_task_label};
 use crate::plan::destructive::{self, DestructiveChange};
-use crate::plan::outline::Outline;
+use crate::plan::outline::{Outline, format_machines};
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
 use crate::plan::text::format_hosts_abbreviated;
 use crate::plan::{leftovers, rolling_update};
@@ -92,7 +92,10 @@ fn render_failures<'a>(overview: &Overview<'a>, outline: &Outline<'a>, max_bytes
         items.push(format!(
             "- {} on {}: {}\n",
             format_task_label(outline.task_label(failure.task)),
-            escape_inline(&format_hosts_abbreviated(&failure.hosts)),
+            escape_inline(&format_machines(
+                format_hosts_abbreviated(&failure.hosts),
+                failure.delegate
+            )),
             code(&truncate_line(failure.reason))
         ));
     }
@@ -138,7 +141,7 @@ fn destructive_item(entry: &DestructiveChange<'_>, max_names: usize) -> String {
         let _ = write!(out, " **{size}**");
     }
     let drift = if action.is_drift { ", as drift" } else { "" };
-    let hosts = escape_inline(&format_hosts_abbreviated(hosts));
+    let hosts = escape_inline(&format_machines(format_hosts_abbreviated(hosts), action.delegate));
     format!("{out}{drift}\\\n  on {hosts} — {}\n", format_task_label(action.task))
 }
 

@@ -135,6 +135,7 @@ fn hosts_share_equal_changes_and_keep_their_own() {
 fn host_name_does_not_prevent_grouping() {
     let source = TaskLabel { name: "Copy", location: "site.yaml:1" };
     let rendered = |text: &str| TaskSummary {
+        delegate: None,
         group: Group::Play,
         task: source,
         failed: text.starts_with('x'),

@@ -74,6 +74,13 @@ impl TaskContext<'_> {
         }
     }
 
+    /// Evaluates `diff` for one loop item. If it cannot be evaluated, content is not shown.
+    pub(crate) fn evaluate_diff(&self, scope: &HostScope) -> Option<bool> {
+        self.effective_keyword("diff", scope).map_or(Some(false), |rendered| {
+            rendered.map(|(value, _)| bool::from_value(&value).unwrap_or(false))
+        })
+    }
+
     /// Evaluates `no_log` for errors in the loop expression itself, before there is any item.
     pub(crate) fn loop_no_log(&self) -> bool {
         self.effective_keyword("no_log", &self.scope).is_ok_and(|rendered| match rendered {

@@ -57,6 +57,7 @@ impl TaskContext<'_> {
             reviewer.redactors.push(attempt.redactor);
         }
         reviewer.hidden = scope.hidden;
+        reviewer.diff = self.evaluate_diff(scope);
         reviewer.may_hide_changes = self.task.changed_when.is_some()
             || modules::registry::traits(short_name(&self.task.action.module))
                 .returns_temporary_path;

@@ -2,6 +2,7 @@
 
 use super::check_mode::may_change_host;
 use super::environment::render_environment;
+use super::target::changed_delegate;
 use super::{
     PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT, controller_files, external, journal,
     revert_after, rules,
@@ -188,6 +189,9 @@ pub(crate) async fn send_with_journal_step(
     if request.record.as_ref().is_some_and(|record| record.secret) {
         TaskSecrets::attach(&mut request, redactor.secret_strings(), scope.hidden);
     }
+    if ctx.evaluate_diff(scope) == Some(false) {
+        TaskSecrets::attach_hidden_diff(&mut request);
+    }
     let is_delegated = target.connection.host != ctx.host;
     if live && !is_delegated && !modules::registry::is_read_only(module) {
         ctx.run.keep_undo_data(ctx.host, &mut request);
@@ -321,6 +325,7 @@ fn request_reviewer<'a>(
     }
     let mut reviewer = ctx.reviewer(scope)?;
     reviewer.redactors.insert(0, redactor.clone());
+    reviewer.delegate = changed_delegate(ctx, scope);
     let (module, args) = match args
         .get("module")
         .and_then(Value::as_str)

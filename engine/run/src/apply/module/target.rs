@@ -1,12 +1,16 @@
 //! Resolves the host and user that a task runs as. `delegate_to` selects another host.
 
+use super::subject::unrendered_argument;
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options;
 use crate::apply::run::connection_options::{ConnectionOptions, Target};
 use crate::graph::check::has_template;
 use crate::vars::HostScope;
-use language::diagnostic::{Diagnostic, Result};
-use protocol::value::{Map, Value};
+use contract::module::Effects;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use language::vault::Redaction;
+use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use transport::{Connection, ConnectionKind};
 
 /// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the
@@ -81,6 +85,35 @@ pub(crate) fn delegate_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         }
         None => Ok(None),
     }
+}
+
+/// Returns, for display, the machine that a delegated task changes, unless that is the task's host.
+pub(crate) fn changed_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<String> {
+    let delegate = match delegate_host(ctx, scope) {
+        Ok(delegate) => delegate?,
+        Err(error) if error.kind == Kind::Unknown => UNKNOWN_PLACEHOLDER.to_owned(),
+        // The task reports the error if it runs.
+        Err(_) => return None,
+    };
+    let is_pull = || {
+        unrendered_argument(ctx, "mode").is_some_and(|node| {
+            ctx.render_keyword(node, "mode", scope).is_ok_and(|mode| mode.as_str() == Some("pull"))
+        })
+    };
+    let machine = match playbook::short_name(&ctx.task.action.module) {
+        // The delegate is only the source of the files.
+        "synchronize" if !is_pull() => return None,
+        "synchronize" => delegate,
+        "fetch" => controller_target().connection.host,
+        name if modules::registry::find(name)
+            .is_some_and(|module| module.effects == Effects::Controller) =>
+        {
+            controller_target().connection.host
+        }
+        _ => delegate,
+    };
+    let redaction = Redaction::of(lock(&ctx.scope.secrets).iter(), ctx.run.templates.vault());
+    (machine != ctx.host).then(|| redaction.redact(&machine))
 }
 
 /// Returns the delegate if `delegate_facts` assigns the task's facts to it.

@@ -21,8 +21,8 @@ pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
         let before = (change.action != ChangeAction::Create)
             .then(|| ("before_header", Value::str(&change.name)));
         let entries = [
-            ("before", text(|f| &f.before)),
-            ("after", text(|f| &f.after)),
+            ("before", text(|f| f.before.disclosed())),
+            ("after", text(|f| f.after.disclosed())),
             ("after_header", Value::str(&change.name)),
         ];
         Value::map(entries.into_iter().chain(before))

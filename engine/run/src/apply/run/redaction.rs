@@ -215,7 +215,7 @@ impl Redactor {
             (field.before, field.after) =
                 (self.mark_secrets(&field.before), self.mark_secrets(&field.after));
             // A value that is replaced by a secret is probably the previous secret.
-            if field.before.has_secret() || field.after.has_secret() {
+            if field.before.disclosed().has_secret() || field.after.disclosed().has_secret() {
                 let hide = |value: &Value| {
                     if matches!(value, Value::Null) {
                         Value::Null
@@ -255,6 +255,9 @@ impl Redactor {
     /// Returns the value with every string that contains a secret marked as secret, at any depth.
     fn mark_secrets(&self, value: &Value) -> Value {
         match value {
+            _ if value.is_withheld() && self.mark_secrets(value.disclosed()).has_secret() => {
+                value.clone().into_secret()
+            }
             Value::Str(text)
                 if self.secrets.contains_secret(text) || self.has_base64_secret(text) =>
             {

@@ -4,6 +4,7 @@ use super::Run;
 use super::redaction::Redactor;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::disclosure::apply_diff_keyword;
 use plan::PlannedResult;
 use plan::compare::{Guard, TaskReview};
 use plan::event::{Changed, TaskInfo};
@@ -24,6 +25,10 @@ pub(crate) struct Reviewer<'a> {
     host: &'a str,
     /// True if `no_log` hides the task's changes.
     pub(crate) hidden: bool,
+    /// The task's `diff` keyword.
+    pub(crate) diff: Option<bool>,
+    /// The host that the task is delegated to, if any.
+    pub(crate) delegate: Option<String>,
     /// Redact changes in the same way as the plan did.
     pub(crate) redactors: Vec<Arc<Redactor>>,
     /// True if the task's result may hide what it does, as `changed_when` can.
@@ -44,6 +49,8 @@ impl Run {
             task,
             host,
             hidden: false,
+            diff: None,
+            delegate: None,
             redactors: Vec::new(),
             may_hide_changes: false,
         })
@@ -82,7 +89,9 @@ impl Reviewer<'_> {
         {
             changes.iter_mut().for_each(|change| redactor.redact_change(change));
         }
+        apply_diff_keyword(&mut changes, self.diff);
         let result = ActionResult {
+            delegate: self.delegate.clone(),
             changed: Changed::Yes,
             changes,
             ..ActionResult::ok(protocol::value::Map::default())

@@ -498,6 +498,14 @@ impl LoopControl {
     }
 }
 
+/// Returns the delegate of a loop's items, unless they have different ones.
+pub(super) fn common_delegate(outcomes: &[TaskOutcome]) -> Option<String> {
+    let mut delegates =
+        outcomes.iter().filter(|o| o.status != Status::Skipped).map(|o| &o.delegate);
+    let first = delegates.next()?;
+    first.clone().filter(|_| delegates.all(|other| other == first))
+}
+
 /// Combines the outcomes of all items into the task's outcome. `failure_ignored` is true if
 /// `ignore_errors` was true for any item, which ignores all failures.
 pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -> TaskOutcome {
@@ -588,7 +596,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
             .and_then(|o| o.message.clone()),
         hint: failure.and_then(|o| o.hint.clone()),
         problem: failure.and_then(|o| o.problem.clone()),
-        delegate: outcomes.last().and_then(|o| o.delegate.clone()),
+        delegate: failure.map_or_else(|| common_delegate(&outcomes), |o| o.delegate.clone()),
         is_replayed: !outcomes.is_empty()
             && outcomes.iter().all(|o| o.is_replayed || o.status == Status::Skipped)
             && !all_skipped,

@@ -3,11 +3,13 @@
 //! an unknown value fails.
 
 use super::loops::LoopItems;
+use super::loops::common_delegate;
 use super::offline::inspect::{self, Reachability};
 use super::{handlers, include, offline};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
 use crate::apply::module::arguments::render_arguments;
+use crate::apply::module::target::changed_delegate;
 use crate::apply::module::{mark_changes_unknown, subject};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
@@ -75,6 +77,7 @@ impl TaskContext<'_> {
                 .unwrap_or_else(|_| subject::render_subject_argument(self, scope));
             let args = with_secrets_marked(module, args, scope.hidden);
             outcome.changes = vec![subject::placeholder_change(self, scope, module, &args)];
+            outcome.delegate = changed_delegate(self, scope);
             (outcome, Some(args))
         })
     }
@@ -199,7 +202,7 @@ pub(crate) async fn plan_possible_rescue(
     let may_be_reached = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
         if step.is_include() {
-            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.task_info.name, reason.into()));
+            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.task_info.name, reason.into()), &[]);
             Box::pin(include::plan_uncertain_include(&ctx, step)).await;
         } else {
             ctx.plan_possible_task(reason, may_be_reached).await;
@@ -259,7 +262,7 @@ impl TaskContext<'_> {
         reason: &str,
         affects_later_tasks: bool,
     ) -> Vec<(UncertainNames, String)> {
-        let (mut may_set, mut changes) = (Vec::new(), Vec::new());
+        let (mut may_set, mut items) = (Vec::new(), Vec::new());
         for scope in self.possible_item_scopes() {
             let outcome = if affects_later_tasks {
                 self.plan_possible_run(&scope, reason.into()).await
@@ -267,15 +270,17 @@ impl TaskContext<'_> {
                 self.describe_possible_run(&scope, reason.into()).0
             };
             may_set.clone_from(&outcome.possibly_set_variables);
-            changes.extend(outcome.changes);
+            items.push(TaskOutcome { hidden: scope.hidden, ..outcome });
         }
-        if !changes.is_empty() {
+        if items.iter().any(|item| !item.changes.is_empty()) {
             let outcome = TaskOutcome {
-                changes,
+                changes: items.iter().flat_map(|item| item.changes.clone()).collect(),
                 hidden: self.evaluate_no_log(&self.scope),
+                delegate: common_delegate(&items),
+                is_loop_result: items.iter().any(|item| item.delegate != items[0].delegate),
                 ..TaskOutcome::unknown(self.register_name(), reason.into())
             };
-            self.report_possible_run(&self.suppress_uncertain_changes(outcome));
+            self.report_possible_run(&self.suppress_uncertain_changes(outcome), &items);
         }
         if !self.changes_nothing()
             && let Ok(names) = self.notified_handlers(&self.scope)
@@ -313,7 +318,7 @@ impl TaskContext<'_> {
     }
 
     /// Reports a task that the plan does not reach, so that it is listed in the plan.
-    fn report_possible_run(&self, outcome: &TaskOutcome) {
+    fn report_possible_run(&self, outcome: &TaskOutcome, items: &[TaskOutcome]) {
         if self.run.fleet.prediction.is_none() {
             return;
         }
@@ -321,6 +326,14 @@ impl TaskContext<'_> {
         let result = Arc::new(outcome.to_task_result(Duration::ZERO, None));
         self.emit_unreported_changes(outcome);
         self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
+        for item in items.iter().filter(|_| outcome.is_loop_result) {
+            let result = Arc::new(item.to_task_result(Duration::ZERO, item.delegate.clone()));
+            self.run.observer.observe(&Event::ItemDone {
+                task: task.clone(),
+                host: host.clone(),
+                result,
+            });
+        }
         self.run.observer.observe(&Event::TaskDone { task, host, result });
     }
 

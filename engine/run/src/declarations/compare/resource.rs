@@ -4,6 +4,7 @@ use crate::declarations::{Attribute, Category, Declaration, Origin};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::withheld::NOT_SHOWN;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -324,7 +325,11 @@ fn attribute_field(
     before: Option<Option<&Attribute>>,
     after: Option<&Attribute>,
 ) -> PlannedField {
+    // The revisions share most of their text, so `diff: false` in either applies to both.
+    let is_withheld =
+        before.flatten().into_iter().chain(after).any(|attribute| attribute.is_withheld);
     let shown = |attribute: Option<&Attribute>| match attribute {
+        Some(_) if is_withheld => NOT_SHOWN.into(),
         Some(attribute) => Value::Str(attribute.display_value.clone()),
         None => NOT_DECLARED.into(),
     };
@@ -332,7 +337,7 @@ fn attribute_field(
     if before == after {
         // The change is in a part that is hidden, so a diff of the lines would be empty.
         if before.as_str().is_some_and(|text| text.contains('\n')) {
-            before = "(not shown)".into();
+            before = NOT_SHOWN.into();
         }
         after = plan::HIDDEN_CHANGE.into();
     }

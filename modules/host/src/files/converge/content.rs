@@ -8,6 +8,7 @@ use crate::files::content::desired::{
 };
 use crate::files::perform::{FileStep, StepAction};
 use crate::files::prediction::uncertain_files::PartialContentDiff;
+use crate::files::private_text::is_owner_only;
 use crate::files::{Content, DesiredPath, FileKind, Files, Stat};
 use crate::formats::digest;
 use crate::large_content::MAX_IN_MEMORY_BYTES;
@@ -53,6 +54,7 @@ impl Files<'_> {
         if old.is_none() {
             change = change.field("state", state_name(before.as_ref()), "file");
         }
+        self.host.remember_hidden_diff(&resolved);
         let mut operation = StepAction::SetAttributes { is_link: false };
         if old.is_none_or(|stat| !self.has_same_content(&resolved, stat, content)) {
             let new_content = match content {
@@ -123,6 +125,11 @@ impl Files<'_> {
                 (shown_before, after),
             )?;
             change = change.field("content", shown_before, after);
+            let is_private = is_owner_only(attributes.mode)
+                || old.is_some_and(|stat| {
+                    is_owner_only(stat.mode) || self.host.has_hidden_diff(&resolved)
+                });
+            self.host.withhold_private_text(&mut change, is_private && !has_only_hash);
             if edited_lines.is_some() {
                 change
                     .fields

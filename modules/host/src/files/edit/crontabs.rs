@@ -124,11 +124,14 @@ impl Host {
         }
         let name = Crontab::resource_name(user);
         let action = if before.is_empty() { Action::Create } else { Action::Update };
-        self.record_change(Change::new(action, KIND, &*name).field(
+        let mut change = Change::new(action, KIND, &*name).field(
             "content",
             encoding::escape_for_display(before),
             encoding::escape_for_display(text),
-        ));
+        );
+        // Only its owner can read a crontab.
+        self.withhold_private_text(&mut change, true);
+        self.record_change(change);
         if !self.is_live() {
             self.overlay().set_state(KIND, &name, Value::str(text));
             return Ok(());

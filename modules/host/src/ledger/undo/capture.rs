@@ -364,6 +364,7 @@ impl Recorder<'_> {
                 resource: owned_resource,
                 state: before,
                 is_secret,
+                hides_diff: self.host.hides_diff(),
                 unsaved_reason,
             });
             self.append(&Record::After { resource, state: after });
@@ -432,6 +433,7 @@ impl Recorder<'_> {
             resource: resource.clone(),
             state,
             is_secret,
+            hides_diff: self.host.hides_diff(),
             unsaved_reason,
         });
         self.capture.watched.push(Watched { resource, options, before, must_differ: false });

@@ -28,6 +28,7 @@ pub(super) struct ResourceHistory {
     /// One for each run that changed the resource, oldest first.
     transitions: Vec<Transition>,
     pub(super) is_secret: bool,
+    pub(super) hides_diff: bool,
     /// Why a previous content was not kept.
     pub(super) unsaved_reason: Option<String>,
 }
@@ -111,9 +112,10 @@ impl History {
     /// Merges one log record into the history. `run` is the index of its run, oldest first.
     fn add_record(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
-            Record::Before { resource, state, is_secret, unsaved_reason } => {
+            Record::Before { resource, state, is_secret, hides_diff, unsaved_reason } => {
                 let resource_history = self.resources.entry(resource).or_default();
                 resource_history.is_secret |= is_secret;
+                resource_history.hides_diff |= hides_diff;
                 resource_history.unsaved_reason =
                     resource_history.unsaved_reason.take().or(unsaved_reason);
                 match resource_history.transitions.last_mut().filter(|last| last.run_index == run) {
@@ -268,8 +270,13 @@ mod tests {
         let (mut history, resource) = (History::default(), Resource::Path("/a".into()));
         for (run, state, after) in changes.iter().cloned() {
             let (is_secret, unsaved_reason) = (false, None);
-            let before =
-                Record::Before { resource: resource.clone(), state, is_secret, unsaved_reason };
+            let before = Record::Before {
+                resource: resource.clone(),
+                state,
+                is_secret,
+                hides_diff: false,
+                unsaved_reason,
+            };
             history.add_record(run, false, before);
             history.add_record(
                 run,

@@ -62,6 +62,9 @@ pub(super) enum Record {
         state: State,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_secret: bool,
+        /// True if the task has `diff: false`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        hides_diff: bool,
         /// Why the store does not have the content.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[serde(rename = "unsaved")]

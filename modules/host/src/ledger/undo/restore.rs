@@ -13,6 +13,7 @@ use super::model::{CONTENT_FIELD, Fields, Resource, State, field};
 use super::observe::{ObserveOptions, observe};
 use super::store;
 use crate::Host;
+use crate::files::private_text::TextSource;
 use crate::ledger::replay::ModuleRegistry;
 use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
 use packages::PackagePlan;
@@ -177,6 +178,7 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> Result<(State, RestoreTarget), ModuleError> {
+        self.host.set_text_source(TextSource::Records, history.hides_diff);
         let options = ObserveOptions {
             content: history.has_field(CONTENT_FIELD),
             flags: history.has_field("flags"),

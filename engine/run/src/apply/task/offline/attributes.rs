@@ -7,6 +7,7 @@ use language::confinement::IdentityBuilder;
 use language::url_passwords;
 use language::vault::REDACTED;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
+use protocol::value::private_keys;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 
@@ -35,8 +36,8 @@ impl RenderedArgument {
 
     fn text_with_url_passwords(&self) -> Arc<str> {
         match (&self.display_text, &self.value) {
-            (Some(shown), _) => shown.clone(),
-            (None, Value::Str(text)) => text.clone(),
+            (Some(shown), _) => private_keys::redact(shown).into(),
+            (None, Value::Str(text)) if !private_keys::is_in(text) => text.clone(),
             (None, Value::Map(_)) => {
                 language::yaml::to_yaml(&with_placeholders(&self.value.redacted())).into()
             }
@@ -53,6 +54,7 @@ impl RenderedArgument {
         let is_plain = self.display_text.is_none()
             && !url_passwords::is_in_value(&self.value)
             && !self.value.has_secret()
+            && private_keys::redact_value(&self.value).is_none()
             && self.value.first_unknown().is_none()
             && self.value.as_str().is_none_or(|text| text.len() <= MAX_SHOWN_BYTES);
         if is_plain {
@@ -79,6 +81,7 @@ impl RenderedArgument {
             display_value,
             digest,
             is_unknown,
+            is_withheld: false,
         });
     }
 

@@ -5,7 +5,7 @@ use super::attributes::{self, RenderedArgument};
 use super::{content, redacted_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
-use crate::apply::module::target::delegate_host;
+use crate::apply::module::target::{changed_delegate, delegate_host};
 use crate::declarations::{BECOME_USER, Category, Declaration, describe_unknown_inputs};
 use crate::vars::HostScope;
 use contract::module::Foresight;
@@ -18,6 +18,7 @@ use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, PACKAGE_LISTS};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::withheld::is_metadata;
 use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -185,8 +186,7 @@ impl DeclarationBuilder<'_> {
         let target = target.filter(|target| target != self.ctx.host);
         let identity = identity.as_deref().unwrap_or(&declaration.name);
         declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
-        declaration.delegate = target
-            .map(|target| redacted_message(self.ctx, &self.scope.with_no_log(false), &target));
+        declaration.delegate = changed_delegate(self.ctx, self.scope);
         if kind == "unit" && declaration.delegate.is_none() {
             let collector = self.ctx.run.more_settings.offline.collector.as_deref();
             declaration.real_name = collector
@@ -199,6 +199,12 @@ impl DeclarationBuilder<'_> {
                 setting.add_to(&mut declaration);
             } else {
                 setting.add_to(&mut declaration);
+            }
+        }
+        if self.ctx.evaluate_diff(self.scope) == Some(false) {
+            for attribute in &mut declaration.attributes {
+                attribute.is_withheld =
+                    !is_metadata(&attribute.name) && attribute.name != BECOME_USER;
             }
         }
         declaration.attributes.sort_by(|a, b| a.name.cmp(&b.name));

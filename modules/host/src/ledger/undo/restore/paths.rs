@@ -1,6 +1,7 @@
 //! Restores files, directories and links.
 
 use super::{Obstacle, RestoreResult, Restorer, require_fully_restored};
+use crate::files::private_text::{TextSource, is_owner_only};
 use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, display_path};
 use crate::ledger::model::to_path;
 use crate::ledger::storage;
@@ -217,6 +218,12 @@ impl<'a> Restorer<'a> {
             in_place: Some(true),
             ..DesiredPath::default()
         };
+        if matches!(desired.mode, Some(Mode::Bits(mode)) if !is_owner_only(mode))
+            && !self.host.has_hidden_diff(path)
+        {
+            // The restored text was not private, even if the current text is.
+            self.host.set_text_source(TextSource::Task, history.hides_diff);
+        }
         self.host.files().converge(path, &desired)?;
         require_fully_restored(&target)
     }

@@ -1,0 +1,240 @@
+//! Reports omit content under `diff: false`, private keys, and the text of owner-only files.
+
+use crate::support::launcher;
+use crate::support::project::Project;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+const STALE: i32 = 5;
+
+fn key(data: &str) -> String {
+    format!("-----BEGIN PRIVATE KEY-----\ncanary{data}\ncanary==\n-----END PRIVATE KEY-----\n")
+}
+
+fn project(tasks: &str) -> Project {
+    let project = Project::with_tasks(tasks);
+    project.write("hosts", "localhost ansible_connection=local\n");
+    project
+}
+
+fn write_with_mode(project: &Project, name: &str, mode: u32, content: &str) {
+    project.write(name, content);
+    std::fs::set_permissions(project.path(name), PermissionsExt::from_mode(mode)).unwrap();
+}
+
+pub(super) fn commit(project: &Project) {
+    let home = project.path("");
+    for arguments in ["init -q", "add --all", "-c user.name=A -c user.email=a@b.org commit -qm A"] {
+        let mut command = launcher::isolate(Command::new("git"), &home, &home, &home);
+        launcher::run(command.args(arguments.split(' ')), 0);
+    }
+}
+
+#[track_caller]
+fn without_canary(output: String) -> String {
+    assert!(!output.contains("canary"), "{output}");
+    output
+}
+
+/// Saves `plan.json`, checks all formats for leaks, and returns the text format.
+#[track_caller]
+fn plan(project: &Project) -> String {
+    let text = without_canary(project.run(0, "plan -i hosts --diff --out plan.json"));
+    without_canary(project.lines("plan.json").join("\n"));
+    for format in ["markdown", "html", "json"] {
+        without_canary(project.run(0, &format!("plan -i hosts --format {format}")));
+    }
+    text
+}
+
+#[test]
+fn diff_false_is_inherited_and_templated() {
+    let project = project(
+        r#"
+    - block: [{copy: {dest: ./block, content: "canary\n"}}]
+      diff: false
+    - import_role: {name: app}
+      diff: false
+    - include_tasks: {file: more.yaml, apply: {diff: false}}
+    - copy: {dest: "./{{ item }}", content: "{{ 'visible' if item == 'open' else 'canary' }}"}
+      loop: [open, closed]
+      diff: "{{ item == 'open' }}"
+    - lineinfile: {path: ./block, line: neighbour}
+- hosts: localhost
+  gather_facts: false
+  diff: false
+  tasks: [{ini_file: {path: ./play, section: a, option: b, value: canary}}]
+"#,
+    );
+    project.write("roles/app/tasks/main.yaml", "- copy: {dest: ./role, content: canary}");
+    project.write("more.yaml", "- blockinfile: {path: ./included, block: canary, create: true}");
+    let text = plan(&project);
+    assert!(text.contains("+visible") && text.contains("+neighbour"), "{text}");
+    without_canary(project.run(0, "apply plan.json -vv"));
+    assert_eq!(project.lines("block"), ["canary", "neighbour"]);
+}
+
+#[test]
+fn saved_plan_verifies_what_it_does_not_show() {
+    for task in [
+        "{copy: {dest: ./file, content: \"{{ lookup('env', 'DATA') }}\"}, diff: false}",
+        "copy: {dest: ./file, content: \"{{ lookup('env', 'DATA') }}\"}",
+        "shell: echo '{{ lookup('env', 'DATA') }}' > file",
+    ] {
+        let project = project(&format!("\n    - {task}"));
+        let run = |code, command, data| {
+            without_canary(project.run_with(code, command, &[("DATA", &key(data))]))
+        };
+        run(0, "plan -i hosts --out plan.json", "Reviewed");
+        run(STALE, "apply plan.json", "Other");
+        run(0, "apply plan.json", "Reviewed");
+        assert_eq!(project.lines("file")[1], "canaryReviewed");
+    }
+}
+
+#[test]
+fn drift_prune_and_undo_withhold_content() {
+    for (keyword, mode, new) in [("diff: false", 0o644, "canary-new"), ("", 0o600, "new")] {
+        let project = project(&format!(
+            "
+    - {{copy: {{dest: ./whole, content: \"{new}\\n\"}}, {keyword}}}
+    - {{lineinfile: {{path: ./edited, line: {new}}}, {keyword}}}"
+        ));
+        let write = |name, text: &str| write_with_mode(&project, name, mode, text);
+        write("whole", "canary-old\n");
+        write("edited", "canary-old\n");
+        without_canary(project.run(0, "apply -i hosts --yes"));
+
+        write("whole", "canary-drift\n");
+        write("edited", "canary-drift\n");
+        let drift = without_canary(project.run(2, "drift -i hosts --format json"));
+        assert!(drift.contains("whole") && drift.contains("edited"), "{drift}");
+
+        write("whole", &format!("{new}\n"));
+        write("edited", &format!("canary-old\n{new}\n"));
+        project.write("site.yaml", "- {hosts: localhost, gather_facts: false, tasks: [ping: ]}");
+        for command in ["plan -i hosts --format json", "plan -i hosts --prune --format json"] {
+            assert!(without_canary(project.run(0, command)).contains("edited"));
+        }
+        without_canary(project.run(0, "undo -i hosts --out undo.json"));
+        without_canary(project.lines("undo.json").join("\n"));
+        without_canary(project.run(0, "apply undo.json"));
+        assert_eq!([project.lines("whole"), project.lines("edited")], [["canary-old"]; 2]);
+    }
+}
+
+#[test]
+fn diff_of_revisions_withholds_both_sides() {
+    let tasks = |token: &str, keyword: &str| {
+        format!(
+            "- hosts: localhost
+  tasks:
+    - {{copy: {{dest: /etc/token, content: canary-{token}}}, {keyword}}}
+    - {{copy: {{dest: /etc/same, content: canary}}, {keyword}}}
+    - copy: {{dest: /etc/key, src: key}}"
+        )
+    };
+    let project = project("");
+    project.write("site.yaml", tasks("old", ""));
+    project.write("key", key("Old"));
+    commit(&project);
+    project.write("site.yaml", tasks("new", "diff: false"));
+    project.write("key", key("New"));
+    let diff = without_canary(project.run(0, "diff -i hosts --base HEAD --format json"));
+    assert!(diff.contains("/etc/token") && diff.contains("/etc/key"), "{diff}");
+    assert!(!diff.contains("/etc/same"), "{diff}");
+}
+
+#[test]
+fn private_keys_are_never_printed_or_recorded() {
+    let project = project(
+        r#"
+    - copy: {src: key, dest: ./new}
+    - copy: {content: "gone\n", dest: ./replaced}
+    - lineinfile: {path: ./bundle, line: appended}
+    - blockinfile: {path: ./block, block: "{{ key }}", create: true}
+    - copy: {content: "visible\n{{ item | to_json }}\n", dest: ./json}
+      loop: ["{{ key }}"]
+    - shell: echo '{{ key }}'
+      changed_when: false
+    - command: cat key
+      register: read
+    - shell: echo '{{ key }}'; false
+      when: read.rc == 0
+      ignore_errors: true
+    - debug: {var: read}
+  vars: {key: "{{ lookup('file', 'key') }}"}
+"#,
+    );
+    for name in ["key", "replaced", "bundle"] {
+        write_with_mode(&project, name, 0o644, &key(name));
+    }
+    assert!(plan(&project).contains("+visible"));
+    without_canary(project.run(0, "apply plan.json -vvv"));
+    assert_eq!(project.lines("new"), project.lines("key"));
+    let ledger = without_canary(project.lines(".state/engine/ledger.json").join("\n"));
+    assert!(ledger.contains("blockinfile"));
+}
+
+#[test]
+fn owner_only_files_show_only_declared_text() {
+    let project = project(
+        r#"
+    - lineinfile: {path: ./line, regexp: ^port, line: port=2}
+    - replace: {path: ./word, regexp: ann, replace: bob}
+    - copy: {dest: ./whole, content: "port=1\nnew\n", mode: "0644"}
+    - copy: {src: ./line, dest: ./copied, remote_src: true}
+    - lineinfile: {path: ./public, line: added}
+    - lineinfile: {path: ./requested, line: added}
+      diff: true
+"#,
+    );
+    let old = "login ann canary\nport=1\nlast=canary\n";
+    for name in ["line", "word", "whole"] {
+        write_with_mode(&project, name, 0o600, old);
+    }
+    for (name, mode) in [("public", 0o644), ("copied", 0o644), ("requested", 0o600)] {
+        write_with_mode(&project, name, mode, "neighbour\n");
+    }
+    insta::assert_snapshot!(plan(&project));
+    project.write("word", old.replace("last", "other"));
+    without_canary(project.run(STALE, "apply plan.json"));
+    project.write("word", old);
+    without_canary(project.run(0, "apply plan.json"));
+}
+
+#[test]
+fn partly_known_content_is_applied_as_reviewed() {
+    let project = project(
+        r#"
+    - {command: echo 2, register: port}
+    - lineinfile: {path: ./line, regexp: ^port, line: "port={{ port.stdout }}"}
+    - copy: {dest: ./whole, content: "a\nport={{ port.stdout }}\n"}
+    - copy: {dest: ./hidden, content: "canary\nport={{ port.stdout }}\n"}
+      diff: false
+"#,
+    );
+    for name in ["line", "whole"] {
+        write_with_mode(&project, name, 0o600, "canary\nport=1\ncanary-2\n");
+    }
+    plan(&project);
+    without_canary(project.run(0, "apply plan.json"));
+    for name in ["line", "whole", "hidden"] {
+        assert_eq!(project.lines(name)[1], "port=2");
+    }
+}
+
+#[test]
+fn released_plan_that_shows_everything_still_applies() {
+    let project = Project::new(&[
+        ("hosts", include_str!("../released/9a7c455f/reports/hosts")),
+        ("site.yaml", include_str!("../released/9a7c455f/reports/site.yaml")),
+        ("plan.json", include_str!("../released/9a7c455f/reports/plan.json")),
+    ]);
+    for name in ["token", "private", "key"] {
+        write_with_mode(&project, name, 0o600, "password=canary\nport=1\n");
+    }
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("private"), ["password=canary", "port=2"]);
+    assert!(["echoed", "a", "b"].iter().all(|name| project.path(name).exists()));
+}
