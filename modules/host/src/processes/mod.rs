@@ -1,5 +1,6 @@
 //! Runs the programs of tasks, and predicts their effects in plans.
 
+mod answers;
 pub mod background;
 pub mod check_mode;
 pub mod dumps;

@@ -1,13 +1,14 @@
 //! The `sysctl` module: manages kernel parameters at runtime and in the files read at boot.
 
 mod kernel_value;
+mod running;
 
 use contract::{arguments, module};
+use host::Host;
 use host::files::edit::lines::{Lines, require_single_line};
 use host::files::edit::whole_file::normalise_path;
 use host::files::{Content, DesiredPath, Entry};
 use host::ledger::{FilePart, FilePartKind};
-use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -29,9 +30,10 @@ arguments! {
         /// Path of the sysctl file. If it is `/etc/sysctl.conf` and the host reads only
         /// `/etc/sysctl.d` at boot, a symlink to it is created there.
         sysctl_file: String = DEFAULT_FILE.to_string(),
-        /// Also compare and set the value in the running kernel.
+        /// Set the value in the running kernel even if `reload` is false.
         sysctl_set: bool = false,
-        /// Apply the value to the running kernel if the file changed.
+        /// Apply all of the file's values to the running kernel if the file changed, or if the
+        /// kernel has another value for this parameter.
         reload: bool = true,
         /// Ignore parameters that this kernel does not have.
         ignoreerrors: bool = false,
@@ -97,17 +99,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         file_changed = host.files().converge(&file, &desired)?;
     }
-    if let Some(value) = &wanted
-        && (args.sysctl_set || (file_changed && args.reload))
-    {
-        let set_result =
-            converge_parameter(host, &args.name, value, args.sysctl_set, args.ignoreerrors);
-        // Restore the file; otherwise the next run would see no change and skip the kernel.
-        if set_result.is_err() && file_changed {
-            host.roll_back_file(&file, before.map(Into::into))?;
-        }
-        set_result?;
+    let set_result = running::converge(host, args, wanted.as_deref(), &after, file_changed);
+    // A value that the kernel rejects would fail again at boot.
+    if set_result.is_err() && file_changed {
+        host.roll_back_file(&file, before.map(Into::into))?;
     }
+    set_result?;
     if wanted.is_some() && file == Path::new(DEFAULT_FILE) {
         ensure_read_at_boot(
             host,
@@ -181,7 +178,7 @@ fn set_parameter_line(
 ) -> Result<Lines, ModuleError> {
     let (mut is_written, mut at) = (false, 0);
     while let Some(line) = lines.text(at) {
-        let entry = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']));
+        let entry = parse_entry(line);
         let Some((_, old)) =
             entry.filter(|(key, _)| to_dotted_name(key.trim()) == to_dotted_name(name))
         else {
@@ -204,41 +201,9 @@ fn set_parameter_line(
     Ok(lines)
 }
 
-/// Sets a parameter in the running kernel if it differs. This is recorded as a change only if
-/// `record` is true; otherwise the file's change covers it. `ignore_errors` skips a parameter that
-/// cannot be read.
-fn converge_parameter(
-    host: &mut Host,
-    name: &str,
-    value: &str,
-    record: bool,
-    ignore_errors: bool,
-) -> Result<(), ModuleError> {
-    let current = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
-    if current.success()
-        && kernel_value::is_in_effect(&to_dotted_name(name), &current.stdout_text(), value)
-    {
-        return Ok(());
-    }
-    if !current.success() && ignore_errors {
-        return Ok(());
-    }
-    if !current.success() && !host.is_live() {
-        // An earlier task may provide the parameter by loading a kernel module or starting a
-        // service.
-        let failure = Failure::new(format!(
-            "cannot set {name}: exit code {}: {}",
-            current.code,
-            current.stderr_text().trim()
-        ));
-        if let failed @ ModuleError::Failed(_) = host.defer_failure(failure) {
-            return Err(failed);
-        }
-    }
-    host.set_sysctl(name, &collapse_whitespace(&current.stdout_text()), value, record)?
-        .map(|o| o.require_success(&format!("cannot set {name}")))
-        .transpose()?;
-    Ok(())
+/// Splits a line into name and value, unless it is a comment.
+fn parse_entry(line: &str) -> Option<(&str, &str)> {
+    line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']))
 }
 
 #[cfg(test)]
