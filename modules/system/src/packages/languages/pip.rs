@@ -1,10 +1,16 @@
 //! The `pip` module: manages Python packages, system-wide or in a virtual environment.
 
+mod options;
+mod pending;
+mod requirements;
+
 use contract::{arguments, module};
 use host::overlay::creators::HostObject;
 use host::processes::shell_words;
 use host::system::settings::Setting;
 use host::{Command, Host};
+use options::Options;
+use pending::Environment;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -55,15 +61,17 @@ module! {
     one_of: ["name", "requirements", "virtualenv"],
     traits: [fills_directory, name_accepts_list],
     doc: "Manages Python packages with the host's pip. If a package has no pinned version, the \
-          version that pip chooses is known after apply.",
+          version that pip chooses is known after apply. Extras, upgrades and `extra_args` are \
+          checked with a dry run of pip that uses only wheels. If that cannot decide, the plan \
+          shows a possible change and the apply runs pip.",
     examples: [
         r#"{"name": "bottle==0.12"}"#,
         r#"{"requirements": "/my_app/requirements.txt", "virtualenv": "/my_app/venv", "virtualenv_command": "python3 -m venv"}"#,
     ],
 }
 
-/// The resource kind and field name of this module's changes.
-const CHANGE_KIND_AND_FIELD: (&str, &str) = ("python package", "version");
+/// The resource kind of this module's changes.
+const KIND: &str = "python package";
 
 /// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps use the same
 /// directory.
@@ -83,8 +91,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ensure_virtualenv(args, dir, host)?;
     }
     let mut specs = requested_specs(args);
-    if let Some(file) = &args.requirements {
-        specs.extend(read_requirements(args, file, host)?);
+    let mut option_words = split_extra_args(args)?;
+    if let Some(path) = requirements_path(args) {
+        let file = requirements::read(&path, host)?;
+        specs.extend(file.specs);
+        option_words.extend(file.option_words);
+    }
+    if args.state == State::Absent {
+        specs.iter_mut().for_each(Spec::take_name_from_url);
     }
     let outcome = Outcome::new()
         .with("name", args.name.clone())
@@ -113,27 +127,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         None => return Err(ModuleError::Unknown("what pip has installed".into())),
     };
-    let changes = pending_changes(args, &specs, &before, &pip, host)?;
+    let options = Options::new(args, &option_words, host);
+    let environment =
+        Environment { args, options: &options, specs: &specs, pip: &pip, installed: &before };
+    let pending = environment.pending_changes(host)?;
     let command = pip_command(args, &pip, &specs)?;
     let outcome = outcome.with("cmd", command.argv.clone());
-    if changes.is_empty() {
+    if pending.changes.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
     }
-    let pip_output = host.converge_batch(
-        CHANGE_KIND_AND_FIELD,
-        &changes,
-        &command,
-        &format!("{} failed", pip.join(" ")),
-    )?;
-    if pip_output.is_some() {
-        verify_converged(args, &specs, &pip, host)?;
-    }
-    Ok(match pip_output {
-        Some(output) => {
-            outcome.with("stdout", output.stdout_text()).with("stderr", output.stderr_text())
+    let error_context = format!("{} failed", pip.join(" "));
+    let Some(output) =
+        host.converge_batch((KIND, pending.field), &pending.changes, &command, &error_context)?
+    else {
+        return Ok(outcome);
+    };
+    if !options.installs_elsewhere {
+        let after = installed_versions(&pip, host)?.unwrap_or_default();
+        verify_converged(args, &specs, &after)?;
+        // Only pip's output shows that it installed the same version again.
+        if pending.is_uncertain
+            && after == before
+            && !output.stdout_text().contains("Successfully ")
+        {
+            host.discard_last_change();
         }
-        None => outcome,
-    })
+    }
+    Ok(outcome.with("stdout", output.stdout_text()).with("stderr", output.stderr_text()))
 }
 
 /// Rejects conflicting arguments.
@@ -253,7 +273,14 @@ impl Spec {
     fn parse(text: &str) -> Spec {
         let text = text.trim();
         let without_marker = text.split(';').next().unwrap_or(text).trim();
-        if without_marker.contains("://") || without_marker.starts_with(['.', '/', '-']) {
+        if let Some((name, version)) = local_wheel(without_marker) {
+            let specifiers = vec![("==".into(), version.into())];
+            return Spec { requirement: text.into(), name: Some(normalize_name(name)), specifiers };
+        }
+        let is_archive = [".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".zip"]
+            .iter()
+            .any(|suffix| without_marker.ends_with(suffix));
+        if is_archive || without_marker.contains('/') || without_marker.starts_with(['.', '-']) {
             return Spec { requirement: text.into(), name: None, specifiers: Vec::new() };
         }
         let end = without_marker
@@ -274,6 +301,22 @@ impl Spec {
             name: Some(normalize_name(name)).filter(|n| !n.is_empty()),
             specifiers,
         }
+    }
+
+    /// Sets the name from `NAME @ URL` or `URL#egg=NAME`. That identifies a package to remove, but
+    /// does not show that an installed package came from the URL.
+    fn take_name_from_url(&mut self) {
+        let egg = self.requirement.split_once("#egg=").and_then(|(_, rest)| rest.split('&').next());
+        let label = egg.or_else(|| Some(self.requirement.split_once('@')?.0));
+        self.name = self.name.take().or_else(|| Spec::parse(label?).name);
+    }
+
+    /// Returns the only version that the requirement allows, if there is one.
+    fn pinned_version(&self) -> Option<&str> {
+        self.specifiers
+            .iter()
+            .find(|(operator, version)| operator.starts_with("==") && !version.ends_with(".*"))
+            .map(|(_, version)| version.as_str())
     }
 
     /// Returns true if `version` satisfies all the requirement's version specifiers.
@@ -308,6 +351,14 @@ impl Spec {
             }
         })
     }
+}
+
+/// Returns the project and version from the path of a wheel, `NAME-VERSION-TAGS.whl`.
+fn local_wheel(path: &str) -> Option<(&str, &str)> {
+    let stem =
+        path.strip_suffix(".whl").filter(|_| !path.contains("://") && !path.starts_with('-'))?;
+    let mut parts = stem.rsplit('/').next()?.split('-');
+    parts.next().zip(parts.next())
 }
 
 /// Normalises a project name according to PEP 503.
@@ -383,23 +434,8 @@ fn parse_specs<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     specs
 }
 
-/// Reads a requirements file on the host, skipping comments and `--` options. Lines that name no
-/// package (URLs, paths, `-e`) never count as satisfied.
-fn read_requirements(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, ModuleError> {
-    let path = args.chdir.as_deref().unwrap_or(Path::new("/")).join(file);
-    let Some(content) = host.files().read(&path)? else {
-        return Err(Failure::new(format!(
-            "there is no requirements file {} on the host",
-            path.display()
-        ))
-        .into());
-    };
-    let text = String::from_utf8_lossy(&content).into_owned();
-    let lines = text
-        .lines()
-        .map(|l| l.split(" #").next().unwrap_or(l).trim())
-        .filter(|l| !l.is_empty() && !l.starts_with('#'));
-    Ok(lines.filter(|l| !l.starts_with("--")).map(Spec::parse).collect())
+fn requirements_path(args: &Args) -> Option<PathBuf> {
+    Some(args.chdir.as_deref().unwrap_or(Path::new("/")).join(args.requirements.as_ref()?))
 }
 
 /// Returns the version of each installed package, or `None` in a plan in which an earlier task may
@@ -428,103 +464,10 @@ fn parse_freeze(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Returns the packages that have to change, each as (pip command and package name, version before,
-/// version after); null means not installed.
-fn pending_changes(
-    args: &Args,
-    specs: &[Spec],
-    before: &BTreeMap<String, String>,
-    pip: &[String],
-    host: &mut Host,
-) -> Result<Vec<(String, Value, Value)>, ModuleError> {
-    let outdated = match args.state {
-        State::Latest if !before.is_empty() => {
-            let subcommand = ["list", "--outdated", "--format=json", "--disable-pip-version-check"]
-                .map(String::from);
-            let argv = [pip, &subcommand[..], &index_options(&split_extra_args(args)?)].concat();
-            let output = host
-                .query_cached(&Command {
-                    cwd: args.chdir.clone(),
-                    ..Command::new(without_cwd_on_path(argv))
-                })?
-                .stdout_text();
-            let found: serde_json::Value = serde_json::from_str(&output).unwrap_or_default();
-            let text = |entry: &serde_json::Value, key: &str| {
-                entry[key].as_str().unwrap_or_default().to_string()
-            };
-            let list = found.as_array().cloned().unwrap_or_default();
-            list.iter()
-                .map(|entry| (normalize_name(&text(entry, "name")), text(entry, "latest_version")))
-                .collect()
-        }
-        _ => BTreeMap::new(),
-    };
-    let mut changes = Vec::new();
-    for spec in specs {
-        let package = spec.name.clone().unwrap_or_else(|| spec.requirement.clone());
-        let key = format!("{} {package}", pip.join(" "));
-        let current_version = host.read_setting(
-            Setting { kind: "python package", name: &key, field: "version" },
-            |_| Ok(spec.name.as_ref().and_then(|n| before.get(n)).cloned().into()),
-        )?;
-        let pinned = spec
-            .specifiers
-            .iter()
-            .find(|(operator, v)| operator.starts_with("==") && !v.ends_with(".*"))
-            .map(|(_, v)| v.clone());
-        let target_version =
-            pinned.map_or_else(|| Value::unknown(format!("version of {package}")), Value::from);
-        let after = match (args.state, &current_version) {
-            (State::Absent, Value::Null) => continue,
-            (State::Absent, _) => Value::Null,
-            (State::ForceReinstall, _) => target_version,
-            (_, Value::Unknown(_)) => continue,
-            (State::Latest, current)
-                if spec.name.as_ref().is_some_and(|n| outdated.contains_key(n)) =>
-            {
-                let newest = spec.name.as_ref().and_then(|n| outdated.get(n)).cloned();
-                if current.as_str() == newest.as_deref() { continue } else { newest.into() }
-            }
-            (_, Value::Null) => target_version,
-            (_, current) if current.as_str().is_some_and(|v| spec.accepts(v)) => continue,
-            _ => target_version,
-        };
-        changes.push((key, current_version, after));
-    }
-    Ok(changes)
-}
-
 /// Splits `extra_args` into words as a shell would.
 fn split_extra_args(args: &Args) -> Result<Vec<String>, ModuleError> {
     let words = shell_words::split(args.extra_args.as_deref().unwrap_or_default());
     words.map_err(|reason| ModuleError::failed(format!("cannot split `extra_args`: {reason}")))
-}
-
-/// Extracts the options that select package sources, which `pip list` also accepts.
-fn index_options(extra: &[String]) -> Vec<String> {
-    const FLAGS: [&str; 2] = ["--no-index", "--pre"];
-    const OPTIONS_WITH_VALUE: [&str; 9] = [
-        "-i",
-        "--index-url",
-        "--extra-index-url",
-        "-f",
-        "--find-links",
-        "--trusted-host",
-        "--proxy",
-        "--cert",
-        "--client-cert",
-    ];
-    let mut found = Vec::new();
-    let mut rest = extra.iter();
-    while let Some(word) = rest.next() {
-        let name = word.split('=').next().unwrap_or(word);
-        if FLAGS.contains(&name) || (OPTIONS_WITH_VALUE.contains(&name) && name != word) {
-            found.push(word.clone());
-        } else if OPTIONS_WITH_VALUE.contains(&name) {
-            found.extend([word.clone()].into_iter().chain(rest.next().cloned()));
-        }
-    }
-    found
 }
 
 /// Builds the `pip install` or `pip uninstall` command for the task's `state`.
@@ -588,10 +531,8 @@ fn command_with_umask(args: &Args, argv: Vec<String>) -> Command {
 fn verify_converged(
     args: &Args,
     specs: &[Spec],
-    pip: &[String],
-    host: &mut Host,
+    installed: &BTreeMap<String, String>,
 ) -> Result<(), ModuleError> {
-    let installed = installed_versions(pip, host)?.unwrap_or_default();
     let is_unsatisfied = |spec: &&Spec| {
         let version = spec.name.as_ref().and_then(|n| installed.get(n));
         match args.state {

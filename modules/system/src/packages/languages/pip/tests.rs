@@ -74,7 +74,9 @@ fn newer_versions_are_looked_up_in_the_configured_index() {
     let extra =
         ["--user", "--no-index", "-f", "/wheels", "--index-url=https://x", "--timeout", "3"]
             .map(String::from);
-    assert_eq!(index_options(&extra), ["--no-index", "-f", "/wheels", "--index-url=https://x"]);
+    let harness = contract::test_support::ModuleHarness::new();
+    let options = Options::new(&args(json!({"name": "a"})), &extra, &harness.host);
+    assert_eq!(options.index, ["--no-index", "-f", "/wheels", "--index-url=https://x"]);
 }
 
 #[test]
