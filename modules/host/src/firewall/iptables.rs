@@ -1,7 +1,6 @@
 //! Opens and closes ports with iptables and ip6tables.
 
 use super::{AcceptRule, Firewall, OpenPorts, PortState, has_program, normalise_network};
-use crate::Command;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
@@ -19,13 +18,12 @@ impl Firewall<'_> {
     }
 
     /// Returns the rules of the INPUT chain as `iptables -S` prints them, or an empty string if
-    /// they cannot be read.
+    /// the host lacks this firewall.
     fn input_chain_rules(&mut self, program: &str) -> Result<String, ModuleError> {
         if !has_program(program) {
             return Ok(String::new());
         }
-        let output = self.host.query(&Command::new([program, "-w", "-S", "INPUT"]))?;
-        Ok(if output.success() { output.stdout_text() } else { String::new() })
+        Ok(self.list_rules(&[program, "-w", "-S", "INPUT"])?.stdout_text())
     }
 
     /// Returns the runtime and permanent state of each port range. An address family whose INPUT

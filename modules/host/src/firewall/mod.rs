@@ -8,7 +8,7 @@ pub mod published;
 mod ufw;
 pub mod zones;
 
-use super::{Command, Host};
+use super::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -217,6 +217,9 @@ impl Firewall<'_> {
             if state.open == open && (!permanent || state.permanent == open) {
                 continue;
             }
+            if backend == Backend::Nftables && !open && permanent && state.permanent {
+                self.require_own_saved_rule(port_range)?;
+            }
             let action = if open && !state.open {
                 Action::Create
             } else if open {
@@ -311,6 +314,22 @@ impl Firewall<'_> {
             .map(|o| o.require_success(error_context))
             .transpose()
             .map(|_| ())
+    }
+
+    /// Runs a command that lists rules. Its output is empty if the kernel lacks that firewall. Any
+    /// other failure is an error, since rules that cannot be read may still block ports.
+    fn list_rules(&mut self, argv: &[&str]) -> Result<Output, ModuleError> {
+        let output = self.host.query(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new(argv.iter().copied())
+        })?;
+        let error_context = format!("cannot read the firewall's rules with `{}`", argv.join(" "));
+        self.host.require_answer_or_none(output, &error_context, |output| {
+            // iptables calls a table incompatible if nft manages it.
+            ["not supported", "does not exist", "is incompatible"]
+                .iter()
+                .any(|reason| output.stderr_text().contains(reason))
+        })
     }
 
     /// Reads a file as text. Returns an empty string if it is missing, or unknown in a plan.

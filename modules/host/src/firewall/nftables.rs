@@ -36,6 +36,11 @@ impl Chain {
         port_range.is_accepted_by(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
+    /// Returns true if the text of `PERSISTENT_RULES_FILE` opens this port range in the chain.
+    fn has_line_in(&self, text: &str, port_range: &OpenPorts) -> bool {
+        text.lines().any(|line| line == format_rule_line(&self.rule_arguments(port_range)))
+    }
+
     /// Returns the arguments to `insert rule` that open this port range in the chain.
     fn rule_arguments(&self, port_range: &OpenPorts) -> Vec<String> {
         let mut arguments = vec![self.family.clone(), self.table.clone(), self.name.clone()];
@@ -74,14 +79,13 @@ impl Firewall<'_> {
         Ok(!self.filtering_chains()?.is_empty())
     }
 
-    /// Returns the user-managed input chains that drop or reject anything, or none if nft is
-    /// missing or fails.
+    /// Returns the user-managed input chains that drop or reject anything, or none if the host
+    /// lacks nftables.
     fn filtering_chains(&mut self) -> Result<Vec<Chain>, ModuleError> {
         if !has_program("nft") {
             return Ok(Vec::new());
         }
-        let output =
-            retry_if_empty(|| self.host.query(&Command::new(["nft", "-j", "list", "ruleset"])))?;
+        let output = retry_if_empty(|| self.list_rules(&["nft", "-j", "list", "ruleset"]))?;
         if !output.success() {
             return Ok(Vec::new());
         }
@@ -90,21 +94,61 @@ impl Firewall<'_> {
         Ok(parse_filtering_chains(&json))
     }
 
+    /// Returns the filtering chains that the host will have after a reboot. nft loads the saved
+    /// ruleset into a temporary network namespace, which resolves its includes and variables.
+    /// Returns `None` if no such chain is saved, or with a warning if the ruleset cannot be loaded.
+    fn saved_chains(&mut self) -> Option<Vec<Chain>> {
+        let ruleset = RULESET_FILES.into_iter().find(|file| Path::new(file).exists())?;
+        let script = r#"PATH=$PATH:/usr/sbin:/sbin; nft -f "$0" >&2 && nft -j list ruleset"#;
+        let command = Command::new(["unshare", "-n", "sh", "-c", script, ruleset]);
+        let output = retry_if_empty(|| self.host.query(&command));
+        let Some(json) =
+            output.ok().and_then(|output| serde_json::from_slice::<Json>(&output.stdout).ok())
+        else {
+            self.host.warn(format!("cannot check which ports are open after a reboot: `unshare -n nft -f {ruleset}` fails"));
+            return None;
+        };
+        Some(parse_filtering_chains(&json)).filter(|chains| !chains.is_empty())
+    }
+
+    /// Fails if the user's saved ruleset opens the ports, because closing them would not last.
+    pub(super) fn require_own_saved_rule(
+        &mut self,
+        port_range: &OpenPorts,
+    ) -> Result<(), ModuleError> {
+        let Some(mut chains) = self.saved_chains() else { return Ok(()) };
+        chains.retain(|chain| chain.applies_to(port_range));
+        let own_rules = self.read_text(PERSISTENT_RULES_FILE)?;
+        let stays_open = |chain: &Chain| {
+            chain.accepts_ports(port_range) && !chain.has_line_in(&own_rules, port_range)
+        };
+        if chains.is_empty() || !chains.iter().all(stays_open) {
+            return Ok(());
+        }
+        let failure = Failure::new(format!(
+            "cannot close {port_range} permanently: another rule in the saved nftables ruleset opens it"
+        ));
+        Err(self.host.defer_failure(failure.hint("remove that rule, or set `permanent: false`")))
+    }
+
     pub(super) fn observe_nftables(
         &mut self,
         port_ranges: &[OpenPorts],
     ) -> Result<Vec<PortState>, ModuleError> {
         let chains = self.filtering_chains()?;
         let saved_rules = self.read_text(PERSISTENT_RULES_FILE)?;
+        let saved_chains = self.saved_chains();
         let state = |o: &OpenPorts| {
             let relevant_chains: Vec<&Chain> = chains.iter().filter(|c| c.applies_to(o)).collect();
             let open = relevant_chains.iter().all(|c| c.accepts_ports(o));
-            let is_saved = |c: &&Chain| {
-                saved_rules.lines().any(|l| l == format_rule_line(&c.rule_arguments(o)))
+            let saved: Vec<&Chain> =
+                saved_chains.iter().flatten().filter(|c| c.applies_to(o)).collect();
+            let permanent = if saved.is_empty() {
+                open || relevant_chains.iter().any(|c| c.has_line_in(&saved_rules, o))
+            } else {
+                saved.iter().all(|c| c.accepts_ports(o))
             };
-            // A port that is open without being in our file is assumed to be opened by the user's
-            // own ruleset.
-            PortState { open, permanent: open || relevant_chains.iter().any(is_saved) }
+            PortState { open, permanent }
         };
         Ok(port_ranges.iter().map(state).collect())
     }
@@ -116,10 +160,11 @@ impl Firewall<'_> {
         permanent: bool,
     ) -> Result<(), ModuleError> {
         let chains = self.filtering_chains()?;
-        // Persist first: a port that is already open is attributed to the user's ruleset, and would
-        // never be persisted.
+        // Persist first: if the saved ruleset cannot be checked, an open port counts as saved.
         if permanent {
-            self.persist_nftables_rules(&chains, pending, open)?;
+            // A saved rule for a chain that exists only at runtime would fail the ruleset at boot.
+            let saved_chains = self.saved_chains();
+            self.persist_nftables_rules(saved_chains.as_ref().unwrap_or(&chains), pending, open)?;
         }
         for (port_range, _) in pending {
             for chain in chains
