@@ -1,6 +1,7 @@
 //! Tests of the module contract, and tests that involve several modules.
 
 mod expected;
+mod failed_queries;
 mod laws;
 mod motd;
 mod option_names;

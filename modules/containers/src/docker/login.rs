@@ -58,7 +58,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .or(config["credsStore"].as_str())
         .map(str::to_string);
     let existing_login = match &helper {
-        Some(helper) => query_credential_helper(helper, registry, host)?,
+        Some(helper) if args.state == State::Absent => {
+            query_credential_helper(helper, registry, host)?
+        }
+        // A login that cannot be read is stored again.
+        Some(helper) => query_credential_helper(helper, registry, host).unwrap_or_default(),
         None => stored_login(&config, registry),
     };
     if args.state == State::Absent {
@@ -213,6 +217,11 @@ pub(crate) fn query_credential_helper(
         ..Command::new([program.as_str(), "get"])
     };
     let output = host.query(&command)?;
+    let output = host.require_answer_or_none(
+        output,
+        &format!("{program} cannot read the login"),
+        |output| (output.stdout_text() + &output.stderr_text()).contains("credentials not found"),
+    )?;
     let helper_output: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let part = |key: &str| helper_output[key].as_str().map(str::to_string);
     Ok(part("Username").zip(part("Secret")).filter(|_| output.success()))

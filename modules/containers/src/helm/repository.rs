@@ -99,10 +99,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(with_command_output(Outcome::new(), &command, output))
 }
 
-/// Returns the URL of the Helm repository with this name, or null. A failed listing counts as
-/// empty, as Helm fails when it has no repository.
+/// Returns the URL of the Helm repository with this name, or null.
 fn repository_url(host: &mut Host, helm: &Helm, name: &str) -> Result<Value, ModuleError> {
     let output = host.query(&helm.command(["repo", "list", "--output", "json"]))?;
+    let output = host.require_answer_or_none(output, "`helm repo list` failed", |output| {
+        output.stderr_text().contains("no repositories")
+    })?;
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let url = json
         .as_array()

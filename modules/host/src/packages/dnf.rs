@@ -102,6 +102,13 @@ impl Packages<'_> {
                 false => missing.push(name.clone()),
             }
         }
+        if wanted == PackageState::Latest {
+            for name in &missing {
+                if self.selects_installed_rpm(name, options)? {
+                    present.push(name.clone());
+                }
+            }
+        }
         let mut messages: Vec<String> = Vec::new();
         match wanted {
             PackageState::Absent => {
@@ -120,9 +127,13 @@ impl Packages<'_> {
                 messages.extend(removal_messages);
             }
             PackageState::Latest if options.only_upgrade => {
-                messages.extend(missing.iter().map(|name| {
-                    format!("Packages providing {name} not installed due to update_only specified")
-                }));
+                messages.extend(missing.iter().filter(|name| !present.contains(name)).map(
+                    |name| {
+                        format!(
+                            "Packages providing {name} not installed due to update_only specified"
+                        )
+                    },
+                ));
             }
             PackageState::Present | PackageState::Latest => {
                 messages.extend(
@@ -187,6 +198,20 @@ impl Packages<'_> {
         }
         let installed = self.query_rpm(&["-q", "--", name], options)?.success();
         Ok(installed || self.query_rpm(&["-q", "--whatprovides", "--", name], options)?.success())
+    }
+
+    /// Returns true if a wildcard pattern or a minimum version, which `rpm -q` does not resolve,
+    /// refers to an installed package.
+    fn selects_installed_rpm(
+        &mut self,
+        name: &str,
+        options: &DnfOptions,
+    ) -> Result<bool, ModuleError> {
+        if name.starts_with('@') || name.contains('/') || !name.contains(['*', '?', '[', '>']) {
+            return Ok(false);
+        }
+        let pattern = name.split(['<', '>', '=']).next().unwrap_or(name).trim();
+        Ok(self.query_rpm(&["-qa", "--", pattern], options)?.success_text().is_some())
     }
 
     /// Runs a read-only `rpm` query with these arguments, in the install root of `options`.

@@ -263,6 +263,20 @@ impl Packages<'_> {
                 environment: vec![("LC_ALL".into(), "C".into())],
                 ..Command::new(argv)
             })?;
+            // The exit code is the same for a missing package and an unreadable database.
+            let output = self.host.require_answer_or_none(
+                output,
+                "cannot read the package database",
+                |output| {
+                    ![
+                        "cannot open Packages",
+                        "failed to initialize alpm",
+                        "Failed to open apk database",
+                    ]
+                    .iter()
+                    .any(|error| output.stderr_text().contains(error))
+                },
+            )?;
             if output.success()
                 && let Some(version) =
                     parse_installed_version(program.manager, name, &output.stdout_text())
@@ -285,7 +299,14 @@ impl Packages<'_> {
         };
         let lists = self.private_list_options(program)?;
         let output = self.host.query(&program.command(lists.into_iter().chain(args).collect()))?;
-        Ok(parse_upgradable(program.manager, &output.stdout_text()))
+        let upgradable = parse_upgradable(program.manager, &output.stdout_text());
+        // pacman exits with 1 if everything is up to date.
+        let found_none =
+            program.manager == PackageManager::Pacman && !output.stderr_text().contains("error:");
+        if !found_none && !program.succeeded(&output) {
+            self.host.require_answer(output, "cannot list the available upgrades")?;
+        }
+        Ok(upgradable)
     }
 }
 

@@ -68,6 +68,7 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 environment: vec![("LC_ALL".into(), "C".into())],
                 ..Command::new(argv)
             })
+            .and_then(|output| host.require_answer(output, "systemctl cannot list the services"))
             .map(|o| o.stdout_text())
         };
         let units = list(host, "list-units")?;

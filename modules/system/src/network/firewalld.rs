@@ -82,6 +82,9 @@ module! {
     ],
 }
 
+/// The exit codes of a query for "no", and for a service, ICMP type or IP set that is not defined.
+const NOT_ENABLED_CODES: [i32; 4] = [1, 101, 107, 135];
+
 /// One setting of a zone. Its `kind` completes the options `--add-`, `--remove-` and `--query-`.
 struct ZoneSetting {
     kind: &'static str,
@@ -193,6 +196,14 @@ fn converge_zone_setting(
             host.activate_zone(zone)?;
             output = host.query(&query_command)?;
         }
+        // An earlier task of the plan may create the zone.
+        if host.is_live() || output.code != INVALID_ZONE {
+            output = host.require_answer_or_none(
+                output,
+                &format!("cannot query firewalld for {name}"),
+                |output| NOT_ENABLED_CODES.contains(&output.code),
+            )?;
+        }
         if output.success() != should_enable {
             let commands = ["query", "add", "remove"].map(|verb| cli.command(&[option_for(verb)]));
             host.before_flag_change(setting, !should_enable, commands);
@@ -229,7 +240,9 @@ fn converge_zone(
         let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
         let list = global_cli.command(&["--get-zones".into()]);
         let observe = |host: &mut Host| {
-            let output = host.query(&list)?.stdout_text();
+            let output = host.query(&list)?;
+            let output =
+                host.require_answer(output, "cannot list firewalld's zones")?.stdout_text();
             Ok(if output.split_whitespace().any(|z| z == zone) {
                 present_value.clone()
             } else {

@@ -239,7 +239,7 @@ fn converge_rule(
     let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
     let query_command = iptables_command(args, program, &["-C", chain], rule);
     let observe = |host: &mut Host| {
-        let output = host.query(&query_command)?;
+        let output = query_rules(host, &query_command)?;
         if is_invalid_rule(&output) {
             return output
                 .require_success(&format!("cannot set the state of the rule {name}: `iptables`"))
@@ -271,6 +271,18 @@ fn converge_rule(
         build_commands,
     )
     .map(|_| ())
+}
+
+/// Looks up a rule or chain. Fails if iptables cannot read the rules.
+fn query_rules(host: &mut Host, command: &Command) -> Result<Output, ModuleError> {
+    let output = host.query(command)?;
+    host.require_answer_or_none(output, "iptables cannot read the rules", is_not_found)
+}
+
+/// Returns true if a rule (exit code 1), its target (2) or its table (3) does not exist. Legacy
+/// iptables also uses these codes for missing privileges.
+fn is_not_found(output: &Output) -> bool {
+    (1..=3).contains(&output.code) && !output.stderr_text().contains("Permission denied")
 }
 
 /// Returns true if iptables rejected the rule as invalid (exit code 2), rather than because of a
@@ -321,7 +333,11 @@ fn converge_chain(
     let name = format!("{program} -t {} {chain}", args.table.word());
     let query_command = iptables_command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        Ok(if host.query(&query_command)?.success() { present_value.clone() } else { Value::Null })
+        Ok(if query_rules(host, &query_command)?.success() {
+            present_value.clone()
+        } else {
+            Value::Null
+        })
     };
     let build_commands = |_: &Value| {
         vec![iptables_command(
@@ -379,6 +395,12 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
         // In a plan, an earlier task may still create the chain.
         if host.is_live() {
             output = output.require_success("cannot list the rules to flush")?;
+        } else {
+            output = host.require_answer_or_none(
+                output,
+                "cannot list the rules to flush",
+                is_not_found,
+            )?;
         }
         let output = output.stdout_text();
         Ok(Value::from(

@@ -146,7 +146,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         State::Absent => packages.converge_apt(&names, PackageState::Absent, &options, false)?,
     };
     output = state_output.or(output);
-    if args.autoremove && args.state != State::Absent {
+    // Removing named packages already includes `--auto-remove`.
+    if args.autoremove && (args.state != State::Absent || names.is_empty()) {
         output = packages.autoremove_apt(&options)?.or(output);
     }
     if args.autoclean {

@@ -61,27 +61,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )?;
     let current_mode = running_mode(host)?;
     let is_enabled = current_mode.as_str().is_some_and(|mode| mode != "disabled");
-    let reboot_required = match (args.state, is_enabled) {
-        (State::Disabled, true) => true,
-        (State::Disabled, false) => false,
-        (_, false) => true,
-        (_, true) => {
-            let build_commands = |_: &Value| {
-                vec![Command::new([
-                    "setenforce",
-                    if args.state == State::Enforcing { "1" } else { "0" },
-                ])]
-            };
-            let setting = Setting { kind: "SELinux", name: "kernel", field: "mode" };
-            host.converge_setting(
-                setting,
-                &Value::str(args.state.word()),
-                running_mode,
-                build_commands,
-            )?;
-            false
-        }
-    };
+    let reboot_required = is_enabled == (args.state == State::Disabled);
+    if is_enabled {
+        // Only a reboot disables SELinux. Until then, permissive is the closest mode.
+        let (mode, flag) =
+            if args.state == State::Enforcing { ("enforcing", "1") } else { ("permissive", "0") };
+        let setting = Setting { kind: "SELinux", name: "kernel", field: "mode" };
+        host.converge_setting(setting, &Value::str(mode), running_mode, |_| {
+            vec![Command::new(["setenforce", flag])]
+        })?;
+    }
     let outcome = Outcome::new()
         .with("configfile", args.configfile.display().to_string())
         .with("state", args.state.word())
@@ -100,7 +89,9 @@ fn running_mode(host: &mut Host) -> Result<Value, ModuleError> {
     if !host.has_program("getenforce") {
         return Ok(Value::str("disabled"));
     }
-    Ok(Value::str(host.query(&Command::new(["getenforce"]))?.stdout_text().trim().to_lowercase()))
+    let output = host.query(&Command::new(["getenforce"]))?;
+    let output = host.require_answer(output, "cannot read the SELinux mode")?;
+    Ok(Value::str(output.stdout_text().trim().to_lowercase()))
 }
 
 /// Sets a key in the configuration, appending it if it is missing.
@@ -155,8 +146,8 @@ mod tests {
         let (outcome, changes) = harness.assert_converges(&MODULE, args("disabled", "mls"));
         assert_eq!(
             (return_value_text(&outcome, "reboot_required"), changes.len()),
-            ("True".to_string(), 1)
+            ("True".to_string(), 2)
         );
-        assert_eq!(harness.read("mode").as_deref(), Some("Enforcing\n"), "only a boot ends it");
+        assert_eq!(harness.read("mode").as_deref(), Some("Permissive\n"), "only a boot ends it");
     }
 }

@@ -60,10 +60,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let on_or_off = |on: bool| if on { "on" } else { "off" };
     let query_persistent = |host: &mut Host| {
-        Ok::<_, ModuleError>(parse_persistent_value(
-            &host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?.stdout_text(),
-            &args.name,
-        ))
+        let output = host.query(&Command::new(["semanage", "boolean", "-l", "-n"]))?;
+        let output = host.require_answer(output, "semanage cannot list the booleans")?;
+        Ok::<_, ModuleError>(parse_persistent_value(&output.stdout_text(), &args.name))
     };
     let observe = |host: &mut Host| {
         if persistent_only {
@@ -106,6 +105,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         observe,
         build_commands,
     )?;
+    if args.persistent && !has_semanage && !host.has_changes() {
+        host.warn(format!(
+            "cannot check the value of {} after a reboot: `semanage` is not installed",
+            args.name
+        ));
+    }
     Ok(outcome)
 }
 

@@ -66,6 +66,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let status = |host: &mut Host| -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&supervisorctl(&["status"]))?;
         let found = parse_status(&output.stdout_text());
+        // The exit code is also non-zero if a listed program is not running.
+        if found.is_empty() {
+            host.require_answer(output, "supervisorctl cannot list the programs")?;
+        }
         Ok(found.into_iter().filter(|(name, _)| name_matches(&args.name, name)).collect())
     };
     let setting = Setting { kind: "program", name: &args.name, field: "state" };

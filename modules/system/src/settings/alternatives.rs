@@ -286,6 +286,10 @@ impl LinkGroup {
             environment: vec![("LC_ALL".into(), "C".into())],
             ..Command::new([program, "--query", name])
         })?;
+        let output =
+            host.require_answer_or_none(output, "cannot read the alternatives", |output| {
+                output.stderr_text().contains("no alternatives for")
+            })?;
         Ok(if output.success() {
             LinkGroup::parse(&output.stdout_text())
         } else {

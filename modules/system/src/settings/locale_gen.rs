@@ -85,7 +85,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }) {
         let wanted = if present { Value::str("present") } else { Value::Null };
         let observe = |host: &mut Host| {
-            let text = host.query(&Command::new(["locale", "-a"]))?.stdout_text();
+            let output = host.query(&Command::new(["locale", "-a"]))?;
+            let text = host.require_answer(output, "cannot list the locales")?.stdout_text();
             Ok(if text.lines().any(|l| normalize_name(l) == normalize_name(name)) {
                 Value::str("present")
             } else {

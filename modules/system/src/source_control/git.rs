@@ -516,7 +516,8 @@ impl Git<'_> {
         {
             return Ok(());
         }
-        let status = self.query(host, &["submodule", "status", "--recursive"])?.stdout_text();
+        let output = self.query(host, &["submodule", "status", "--recursive"])?;
+        let status = host.require_answer(output, "cannot inspect the submodules")?.stdout_text();
         let needs_update =
             args.track_submodules || status.lines().any(|line| line.starts_with(['-', '+', 'U']));
         if !needs_update {

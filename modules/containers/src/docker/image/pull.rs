@@ -333,7 +333,9 @@ fn find_login(
     host: &mut Host,
 ) -> Result<Option<(String, String)>, ModuleError> {
     match config["credHelpers"][registry].as_str().or(config["credsStore"].as_str()) {
-        Some(helper) => crate::docker::login::query_credential_helper(helper, registry, host),
+        // Public images need no login, so a broken helper must not prevent the pull.
+        Some(helper) => Ok(crate::docker::login::query_credential_helper(helper, registry, host)
+            .unwrap_or_default()),
         None => Ok(crate::docker::login::stored_login(config, registry)),
     }
 }

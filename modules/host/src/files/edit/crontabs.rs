@@ -51,12 +51,7 @@ impl Host {
                     Ok(output) if output.success() => {
                         Ok(without_header(&encoding::decode_lossless(&output.stdout)))
                     }
-                    // `crontab -l` exits with 1 if the user has no crontab.
-                    Ok(output) if output.code == 1 => Ok(String::new()),
-                    Ok(output) => Err(output
-                        .require_success("cannot read the crontab")
-                        .err()
-                        .unwrap_or_else(|| ModuleError::failed("no crontab"))),
+                    Ok(output) => self.require_missing_crontab(output).map(|()| String::new()),
                     Err(error) => match self.pending_creator(HostObject::Program("crontab")) {
                         Some(why) => Err(ModuleError::Unknown(format!("the crontab ({why})"))),
                         None => Err(error),

@@ -320,10 +320,13 @@ impl Packages<'_> {
         to_check: Vec<(PackageSpec, Option<String>)>,
         options: &AptOptions,
     ) -> Result<Vec<PackageSpec>, ModuleError> {
-        let policy = self.query_apt_policy(
-            &to_check.iter().map(|(spec, _)| spec).collect::<Vec<_>>(),
-            options,
-        )?;
+        let mut output = self
+            .run_apt_policy(&to_check.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
+        // For a missing package, apt-get runs anyway and reports the error.
+        if to_check.iter().any(|(_, installed)| installed.is_some()) {
+            output = self.host.require_answer(output, "apt cannot list the available versions")?;
+        }
+        let policy = parse_policy(&output.stdout_text());
         let mut outdated = Vec::new();
         for (spec, version) in to_check {
             let available = policy.get(&spec.name).cloned().unwrap_or_default();
@@ -366,6 +369,14 @@ impl Packages<'_> {
         specs: &[&PackageSpec],
         options: &AptOptions,
     ) -> Result<HashMap<String, AptPolicy>, ModuleError> {
+        Ok(parse_policy(&self.run_apt_policy(specs, options)?.stdout_text()))
+    }
+
+    fn run_apt_policy(
+        &mut self,
+        specs: &[&PackageSpec],
+        options: &AptOptions,
+    ) -> Result<Output, ModuleError> {
         let mut argv = vec!["apt-cache".to_string()];
         argv.extend(self.private_apt_list_options()?);
         argv.extend(
@@ -376,12 +387,7 @@ impl Packages<'_> {
         );
         argv.extend(["policy".into(), "--".into()]);
         argv.extend(specs.iter().map(|spec| spec.name.clone()));
-        Ok(parse_policy(
-            &self
-                .host
-                .query(&Command { environment: untranslated_locale(), ..Command::new(argv) })?
-                .stdout_text(),
-        ))
+        self.host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })
     }
 
     /// Warns about a broken package that no task has asked for.

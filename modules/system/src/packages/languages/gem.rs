@@ -78,6 +78,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing: Vec<String> =
         before.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
     let newest = if args.state == State::Latest { latest_version(args, host)? } else { None };
+    // `gem list` succeeds even if it cannot reach its sources.
+    if args.state == State::Latest && newest.is_none() && !existing.is_empty() {
+        host.warn(format!(
+            "cannot check whether {} is the latest version: no gem source lists it",
+            args.name
+        ));
+    }
     let wanted = args.version.clone().or(newest);
     let outcome = match &wanted {
         Some(version) => outcome.with("version", version.as_str()),

@@ -241,17 +241,24 @@ fn list_installed(
         &["list"],
         &["--json".into(), "--long".into(), "--depth=0".into()],
     ))?;
-    Ok(parse_list(&output.stdout_text()))
+    // npm also fails if it lists unmet dependencies, or if its global directory does not exist yet.
+    let output = host.require_answer_or_none(output, "npm cannot list the packages", |output| {
+        serde_json::from_slice::<Json>(&output.stdout)
+            .is_ok_and(|json| json["dependencies"].is_object() || json["error"]["code"] == "ENOENT")
+    })?;
+    Ok(parse_list(&output.stdout_text(), args.state))
 }
 
-/// Parses `npm list --json` into names and versions; a missing or invalid package has no version.
-fn parse_list(text: &str) -> Vec<(String, Option<String>)> {
+/// Parses `npm list --json` into names and versions; a missing package has no version. Nor has one
+/// that does not match `package.json`, unless it is to be removed.
+fn parse_list(text: &str, state: State) -> Vec<(String, Option<String>)> {
     let json: Json = serde_json::from_str(text).unwrap_or_default();
     let packages = json["dependencies"].as_object().into_iter().flatten();
     packages
         .map(|(name, package)| {
-            let is_broken =
-                package["missing"] == true || package["invalid"].as_bool() == Some(true);
+            // Since npm 7, `invalid` is the reason instead of a boolean.
+            let is_invalid = package["invalid"] == true || package["invalid"].is_string();
+            let is_broken = package["missing"] == true || is_invalid && state != State::Absent;
             (name.clone(), package["version"].as_str().filter(|_| !is_broken).map(str::to_string))
         })
         .collect()
@@ -274,6 +281,10 @@ fn list_outdated(
     let output =
         host.query_cached(&npm_command(&query_args, program, &["outdated"], &["--json".into()]))?;
     let json: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    // npm also exits with 1 if it finds outdated packages. One of them may be named `error`.
+    if json.is_null() || json["error"]["summary"].is_string() && json["error"]["code"] != "ENOENT" {
+        host.require_answer(output, "npm cannot list the outdated packages")?;
+    }
     let packages = json.as_object().into_iter().flatten();
     Ok(packages
         .filter_map(|(name, package)| Some((name.clone(), package["latest"].as_str()?.to_string())))
@@ -291,9 +302,9 @@ mod tests {
         assert_eq!(split_name_version("@scope/a"), ("@scope/a", None));
         let text = r#"{"dependencies": {"a": {"version": "1.0.0"}, "b": {"required": "^1", "missing": true}}}"#;
         assert_eq!(
-            parse_list(text),
+            parse_list(text, State::Present),
             [("a".to_string(), Some("1.0.0".to_string())), ("b".to_string(), None)]
         );
-        assert_eq!(parse_list("{}"), []);
+        assert_eq!(parse_list("{}", State::Present), []);
     }
 }

@@ -73,8 +73,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let observe = |host: &mut Host| {
+        let output = host.query(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"])
+        })?;
         let output = host
-            .query(&Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"]))?
+            .require_answer_or_none(output, "rpm cannot list its keys", |output| {
+                output.code == 1 && !output.stderr_text().contains("error:")
+            })?
             .stdout_text();
         Ok(if output.lines().any(|l| l.trim().ends_with(&short_id)) {
             present_value.clone()
