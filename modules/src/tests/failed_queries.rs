@@ -2,6 +2,7 @@
 
 use super::plan_with_agent;
 use contract::test_support::ModuleHarness;
+use protocol::outcome::ModuleError;
 use serde_json::{Value, json};
 
 /// Returns tasks, each with the program that it queries and a script in which that query fails.
@@ -72,9 +73,18 @@ fn harness_with(program: &str, script: &str) -> ModuleHarness {
 fn a_failed_query_fails_the_task() {
     let mut unnoticed = Vec::new();
     for (module, args, program, script) in tasks() {
-        let result = plan_with_agent(&mut harness_with(program, script), module, args.clone());
-        if !result.as_ref().is_err_and(|message| message.contains("Permission denied")) {
-            unnoticed.push(format!("{module} {args}: {result:?}"));
+        for live in [false, true] {
+            let definition = crate::registry::find(module).unwrap();
+            let mut harness = harness_with(program, script);
+            let (arguments, environment) = (harness.arguments(&args), harness.environment.clone());
+            harness.host.begin_module_run(live, environment);
+            // No earlier task has pending changes that could fix the query.
+            harness.host.is_awaited = false;
+            match (definition.converge)(&arguments, &mut harness.host) {
+                Err(ModuleError::Failed(failure))
+                    if failure.message.contains("Permission denied") => {}
+                result => unnoticed.push(format!("{module} {args}, live: {live}: {result:?}")),
+            }
         }
     }
     assert!(unnoticed.is_empty(), "{unnoticed:#?}");
