@@ -124,7 +124,7 @@ fn failure_text(task: &TaskInfo, result: &TaskResult, p: Paint) -> String {
                 "{}",
                 indent_lines(result.message.as_deref().unwrap_or("no message"))
             );
-            append_last_output(&mut out, &result.value);
+            append_last_output(&mut out, &result.value, result.reason());
             if let Some(hint) = &result.hint {
                 let _ = writeln!(out, "hint: {hint}");
             }
@@ -222,8 +222,8 @@ fn note_failed_items(out: &mut String, value: &Value) {
 }
 
 /// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its
-/// message does not already contain.
-fn append_last_output(out: &mut String, value: &Value) {
+/// message or the task's does not already contain.
+fn append_last_output(out: &mut String, value: &Value, task_message: &str) {
     for item in failed_items(value) {
         if let Some(label) = item.get("item") {
             let _ = writeln!(
@@ -248,7 +248,10 @@ fn append_last_output(out: &mut String, value: &Value) {
                 .filter(|line| line.trim().is_empty() || !message.contains(line))
                 .collect();
             for line in &last[last.len().saturating_sub(10)..] {
-                let _ = writeln!(out, "    {stream} | {line}");
+                let line = format!("{stream} | {line}");
+                if !task_message.contains(&line) {
+                    let _ = writeln!(out, "    {line}");
+                }
             }
         }
     }

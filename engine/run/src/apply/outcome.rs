@@ -54,6 +54,8 @@ pub(crate) struct TaskOutcome {
     pub(crate) is_certain_to_run: bool,
     pub(crate) warnings: Vec<String>,
     pub(crate) message: Option<String>,
+    /// The redacted description of the last attempt, if the task ran out of retries.
+    pub(crate) last_result: Option<String>,
     pub(crate) hint: Option<String>,
     pub(crate) delegate: Option<String>,
     pub(crate) problem: Option<Arc<Diagnostic>>,
@@ -102,6 +104,7 @@ impl TaskOutcome {
             is_certain_to_run: true,
             warnings: Vec::new(),
             message: None,
+            last_result: None,
             hint: None,
             delegate: None,
             problem: None,
@@ -329,6 +332,7 @@ impl TaskOutcome {
             is_certain_to_run: true,
             warnings,
             message,
+            last_result: None,
             hint,
             delegate,
             problem,
@@ -496,7 +500,7 @@ impl TaskOutcome {
             .for_each(|change| *change = hide_change(change, Value::into_secret));
         self.unreported = self.redacted_unreported().collect();
         self.message = self.message.take().map(|_| HIDDEN_MESSAGE.into());
-        (self.hint, self.problem) = (None, None);
+        (self.hint, self.problem, self.last_result) = (None, None, None);
         self.warnings.clear();
     }
 
@@ -537,7 +541,10 @@ impl TaskOutcome {
             message: if hidden {
                 self.message.as_ref().map(|_| HIDDEN_MESSAGE.into())
             } else {
-                self.message.as_deref().map(hidden_names::redact_hidden_names)
+                let parts = self.message.iter().chain(&self.last_result);
+                parts
+                    .map(|part| hidden_names::redact_hidden_names(part))
+                    .reduce(|message, last_result| format!("{message}\n{last_result}"))
             },
             hint: if hidden { None } else { self.hint.clone() },
             problem: if hidden { None } else { self.problem.clone() },

@@ -319,6 +319,7 @@ impl TaskContext<'_> {
             let result = Arc::new(
                 outcome.to_task_result(elapsed, Some(label.unwrap_or_else(|| "None".into()))),
             );
+            let reported_label = outcome.last_result.as_ref().and_then(|_| result.item.clone());
             self.run.observer.observe(&Event::ItemDone {
                 task: self.task_info.clone(),
                 host: self.host.to_string(),
@@ -328,6 +329,9 @@ impl TaskContext<'_> {
             let unreachable = outcome.status == Status::Unreachable
                 && self.inherited.innermost_keyword("ignore_unreachable").is_none();
             outcome.redact_if_hidden();
+            outcome.last_result = outcome.last_result.take().map(|text| {
+                format!("item {}, {text}", reported_label.as_deref().unwrap_or_default())
+            });
             self.finish_item(&scope, &outcome);
             *lock(&previous_result) =
                 Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
@@ -594,6 +598,10 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         message: failure
             .or_else(|| outcomes.iter().find(|o| o.status == status))
             .and_then(|o| o.message.clone()),
+        last_result: outcomes
+            .iter()
+            .filter_map(|o| o.last_result.clone())
+            .reduce(|all, next| all + "\n" + &next),
         hint: failure.and_then(|o| o.hint.clone()),
         problem: failure.and_then(|o| o.problem.clone()),
         delegate: failure.map_or_else(|| common_delegate(&outcomes), |o| o.delegate.clone()),

@@ -1,15 +1,19 @@
 //! Retries a task until it succeeds, with a timeout for each attempt, and evaluates `until`,
 //! `changed_when` and `failed_when`.
 
+mod last_result;
+
 use crate::apply::action;
 use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::{condition_list, condition_source};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::diff::diff;
+use crate::apply::run::redaction::Redactor;
 use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
 use language::diagnostic::{Kind, Result};
+use language::locks::lock;
 use language::template::Condition;
 use plan::event::{Changed, Event, Status};
 use protocol::value::Value;
@@ -100,6 +104,13 @@ impl TaskContext<'_> {
                         format!("gave up after {max_attempts} tries: the `until` condition was never true")
                     });
                 }
+                // Ansible's output format (`forgetful`) prints the whole result anyway.
+                if outcome.status == Status::Failed
+                    && !outcome.is_task_error
+                    && !self.run.settings.forgetful
+                {
+                    outcome.last_result = self.describe_last_result(&outcome);
+                }
                 return Ok(outcome);
             }
             let left = max_attempts - attempt;
@@ -117,6 +128,13 @@ impl TaskContext<'_> {
             .await;
             attempt += 1;
         }
+    }
+
+    fn describe_last_result(&self, outcome: &TaskOutcome) -> Option<String> {
+        let redactor = Redactor::of(lock(&self.scope.secrets).iter(), self.run.templates.vault());
+        let message = outcome.message.as_deref().unwrap_or_default();
+        let lines = last_result::describe(outcome.value.as_map()?, message, &redactor);
+        (!lines.is_empty()).then(|| format!("last result:\n{lines}"))
     }
 
     /// Runs the task's action once under its `timeout`. Errors become results.
