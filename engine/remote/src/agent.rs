@@ -14,6 +14,8 @@ use super::frames::{read_frame, write_frames};
 use super::package_files::PackageLists;
 use approvals::Approvals;
 use host::RollbackState;
+use host::state::handler_queries::HandlerQuery;
+use host::state::pending_handlers::Notification;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use later_packages::LaterPackages;
@@ -26,6 +28,7 @@ use protocol::messages::{
 };
 use reader::{Reader, exit_error};
 use std::collections::VecDeque;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::BufReader;
@@ -62,6 +65,15 @@ pub(crate) struct Callbacks {
     pub(crate) approvals: Arc<Approvals>,
 }
 
+/// A user on a host. Its state files outlive the agents that write them.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Account {
+    pub(crate) host: String,
+    pub(crate) user: String,
+    /// A task with `connection: local` runs on the controller under its host's name.
+    pub(crate) is_local: bool,
+}
+
 /// A running agent. Dropping it stops the agent.
 pub(crate) struct Agent {
     host: String,
@@ -75,6 +87,8 @@ pub(crate) struct Agent {
     pub(crate) lock_result: Option<LockResponse>,
     /// Messages for the user about the state stored on the host.
     pub(crate) notices: Vec<String>,
+    /// True once the agent's login is recorded, so that it can be restarted.
+    pub(crate) is_login_recorded: AtomicBool,
     link: Arc<Link>,
     frames: mpsc::Sender<Vec<u8>>,
     pending: Arc<Mutex<PendingRequests>>,
@@ -203,6 +217,7 @@ impl Agent {
             frames,
             pending,
             exited,
+            is_login_recorded: AtomicBool::new(false),
             ledger_names: Mutex::default(),
         })
     }
@@ -211,6 +226,10 @@ impl Agent {
     /// controller.
     pub(crate) fn is_local(&self) -> bool {
         self.link.is_local
+    }
+
+    pub(crate) fn account(&self) -> Account {
+        Account { host: self.host.clone(), user: self.user.clone(), is_local: self.is_local() }
     }
 
     /// Returns true if the agent is still running.
@@ -472,12 +491,11 @@ impl Agent {
         self.send(&ToAgent::PutOverlay(overlay)).await
     }
 
-    /// Removes these pending handlers from the agent's record, because they have run.
-    pub(crate) async fn clear_pending_handlers(&self, finished_handlers: Vec<PendingHandler>) {
-        if self.is_alive() {
-            // If this message is lost, the handlers run again, which is safer than not at all.
-            let _ = self.send(&ToAgent::Settle(finished_handlers)).await;
-        }
+    /// Lists or removes pending handlers, and waits for the result.
+    pub(crate) async fn query_handlers(&self, query: &HandlerQuery) -> Result<Vec<Notification>> {
+        let response = await_response(self.send_request(Box::new(query.request())).await?).await?;
+        HandlerQuery::answer(&response)
+            .map_err(|why| Box::new(Diagnostic::new(Kind::Failed, format!("{}: {why}", self.host))))
     }
 
     /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be

@@ -93,7 +93,12 @@ impl Host {
             (agent, _) => agent?,
         };
         // `owes` lists the handlers that become pending if the request changes something.
-        shared.pending_handlers.record(&agent, &request.owes, false);
+        shared.pending_handlers.record(&agent, &request.owes);
+        if request.live
+            && (request.step.is_some() || request.record.is_some() || !request.owes.is_empty())
+        {
+            shared.logins.record(&agent, &self.connection, user);
+        }
         let receiver = if request.live {
             agent.send_request(request).await?
         } else {
@@ -422,7 +427,7 @@ impl Host {
     }
 
     /// Returns the `become` user, or `None` if it is the login user.
-    fn become_user<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
+    pub(crate) fn become_user<'a>(&self, user: Option<&'a Become>) -> Option<&'a Become> {
         let login_user = match &self.connection.kind {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => ssh.user.clone(),
             ConnectionKind::Inside(container) => container.user.clone(),
@@ -457,7 +462,7 @@ impl Host {
 
     /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one
     /// if there is none.
-    async fn agent(
+    pub(crate) async fn agent(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
@@ -545,7 +550,9 @@ impl Host {
             .notices
             .iter()
             .for_each(|notice| shared.emit_warning(format!("{}: {notice}", self.connection.host)));
-        shared.pending_handlers.record(&agent, &pending_handlers, true);
+        if shared.pending_handlers.synchronize(&agent, &pending_handlers).await? {
+            shared.logins.record(&agent, &self.connection, user);
+        }
         Ok(agent)
     }
 

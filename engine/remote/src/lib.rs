@@ -8,11 +8,14 @@
 mod agent;
 mod compat;
 mod frames;
+mod handler_records;
 mod host;
 mod hosts;
+mod logins;
 mod package_files;
 mod pending_handlers;
 mod raw;
+mod restart;
 mod run_lock;
 mod startup;
 mod timings;
@@ -44,6 +47,7 @@ pub(crate) use host::current_user_name;
 pub use host::removes_user;
 use hosts::Hosts;
 use language::diagnostic::{Diagnostic, Result};
+use logins::Logins;
 use package_files::PackageLists;
 use pending_handlers::PendingHandlers;
 pub use program::AGENT_BUILD_ID;
@@ -75,6 +79,7 @@ pub(crate) struct Shared {
     program: Program,
     connecting: Semaphore,
     pending_handlers: PendingHandlers,
+    logins: Logins,
     timings: Timings,
     /// The run that locks and changes hosts; `None` if hosts are only read.
     locking_run: Mutex<Option<Arc<LockingRun>>>,
@@ -145,6 +150,7 @@ impl Remotes {
                 program,
                 connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
                 pending_handlers: PendingHandlers::default(),
+                logins: Logins::default(),
                 timings: Timings::default(),
                 locking_run: Mutex::default(),
                 resumed: Mutex::default(),
@@ -263,7 +269,11 @@ impl Remotes {
         play: &str,
         except_run: Option<&str>,
     ) -> Vec<PendingHandler> {
-        self.shared.pending_handlers.take_leftovers(host, play, except_run)
+        let leftovers = self.leftover_handlers(host, play).into_iter().map(|found| found.pending);
+        let taken: Vec<_> =
+            leftovers.filter(|handler| except_run != Some(handler.run.as_str())).collect();
+        taken.iter().for_each(|handler| self.take_over_handler(handler));
+        taken
     }
     /// Clears on a host the pending handlers of a play that this run notified or took over, and
     /// those of the run `resumed`, except those named in `remaining`.
@@ -274,27 +284,17 @@ impl Remotes {
         remaining: &[String],
         resumed: Option<&str>,
     ) {
-        for (agent, finished_handlers) in
-            self.shared.pending_handlers.remove_finished(host, play, remaining, resumed)
-        {
-            agent.clear_pending_handlers(finished_handlers).await;
-        }
+        let finished = self.shared.pending_handlers.remove_finished(host, play, remaining, resumed);
+        self.clear_unneeded_handlers(finished).await;
     }
     /// Clears on a host the pending handlers with these names that this run has recorded.
     pub async fn cancel_notifications(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, finished_handlers) in
-            self.shared.pending_handlers.cancel_notifications(host, play, names)
-        {
-            agent.clear_pending_handlers(finished_handlers).await;
-        }
+        let cancelled = self.shared.pending_handlers.remove_own(host, play, names, None);
+        self.clear_unneeded_handlers(cancelled).await;
     }
     /// Records on a host that the handlers of these names have run, whichever run notified them.
     pub async fn mark_handlers_run(&self, host: &str, play: &str, names: &[String]) {
-        for (agent, finished_handlers) in
-            self.shared.pending_handlers.remove_named(host, play, names)
-        {
-            agent.clear_pending_handlers(finished_handlers).await;
-        }
+        self.clear_run_handlers(self.shared.pending_handlers.remove_named(host, play, names)).await;
     }
     /// Records the end of a run on every agent; `succeeded` means that it succeeded on all hosts.
     /// Returns an error message for each agent that could not record it. If everything succeeded,

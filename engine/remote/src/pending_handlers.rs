@@ -1,13 +1,16 @@
-//! Tracks which handlers are recorded as pending on hosts, and by which agent.
+//! Tracks which handlers are recorded as pending on hosts, and under which account.
 
-use super::agent::Agent;
+use super::agent::{Account, Agent};
+use host::state::handler_queries::HandlerQuery;
+use host::state::pending_handlers::{Notification, Notifier};
 use indexmap::IndexMap;
+use language::diagnostic::Result;
 use protocol::messages::PendingHandler;
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Handlers grouped by the agent that has recorded them.
-type ByAgent = Vec<(Arc<Agent>, Vec<PendingHandler>)>;
+/// Handlers grouped by the account that stores them.
+pub(crate) type ByAccount = IndexMap<Account, Vec<PendingHandler>>;
 
 #[derive(Default)]
 pub(crate) struct PendingHandlers(Mutex<State>);
@@ -19,11 +22,27 @@ struct State {
     /// Everything that this run has asked an agent to record. Inventory hosts on one machine share
     /// a file, so an agent that starts late may report these as if an earlier run had left them.
     notified_in_this_run: HashSet<PendingHandler>,
+    /// The removals that no agent has confirmed. The value is true if the handler has run.
+    removals: HashMap<Account, HashMap<PendingHandler, bool>>,
+}
+
+impl State {
+    fn add(&mut self, new: Entry) {
+        let PendingHandler { host, play, handler: name, .. } = new.handler.clone();
+        let entries = self.plays.entry((host, play)).or_default().entry(name).or_default();
+        // A leftover remains a leftover, even if this run also notifies it.
+        if !entries.iter().any(|entry| entry.handler == new.handler && entry.account == new.account)
+        {
+            entries.push(new);
+        }
+    }
 }
 
 struct Entry {
     handler: PendingHandler,
-    agent: Weak<Agent>,
+    account: Account,
+    /// The task that notified a leftover, if it is known.
+    notifier: Option<Notifier>,
     /// True if an earlier run left it and this one has not taken it over.
     is_leftover: bool,
 }
@@ -34,56 +53,117 @@ impl PendingHandlers {
         *self.lock() = State::default();
     }
 
-    /// Records handlers as pending at an agent: found there from an earlier run if `is_leftover`,
-    /// else about to be recorded for this one.
-    pub(crate) fn record(
-        &self,
-        agent: &Arc<Agent>,
-        handlers: &[PendingHandler],
-        is_leftover: bool,
-    ) {
-        if handlers.is_empty() {
-            return;
-        }
-        let (mut state, agent) = (self.lock(), Arc::downgrade(agent));
+    /// Records the handlers that an agent is about to store for this run.
+    pub(crate) fn record(&self, agent: &Agent, handlers: &[PendingHandler]) {
         for handler in handlers {
-            if !is_leftover {
-                state.notified_in_this_run.insert(handler.clone());
-            } else if state.notified_in_this_run.contains(handler) {
-                continue;
+            let (mut state, account) = (self.lock(), agent.account());
+            if let Some(removals) = state.removals.get_mut(&account) {
+                removals.remove(handler);
             }
-            let play = state.plays.entry((handler.host.clone(), handler.play.clone())).or_default();
-            let entries = play.entry(handler.handler.clone()).or_default();
-            // A leftover remains a leftover, even if this run also notifies it.
-            if !entries.iter().any(|entry| entry.handler == *handler && entry.agent.ptr_eq(&agent))
-            {
-                entries.push(Entry { handler: handler.clone(), agent: agent.clone(), is_leftover });
-            }
+            state.notified_in_this_run.insert(handler.clone());
+            state.add(Entry {
+                handler: handler.clone(),
+                account,
+                notifier: None,
+                is_leftover: false,
+            });
         }
     }
 
-    /// Returns the handlers that earlier runs left for a play on a host, each only once. Those of
-    /// the run `except` stay.
-    pub(crate) fn take_leftovers(
+    /// Handles the handlers that a new agent has found `stored`: completes the removals that
+    /// earlier agents missed, and records the leftovers of earlier runs. Returns true if there are
+    /// leftovers.
+    pub(crate) async fn synchronize(
         &self,
-        host: &str,
-        play: &str,
-        except: Option<&str>,
-    ) -> Vec<PendingHandler> {
-        let mut state = self.lock();
-        let entries = state
-            .plays
-            .get_mut(&(host.to_owned(), play.to_owned()))
+        agent: &Agent,
+        stored: &[PendingHandler],
+    ) -> Result<bool> {
+        let account = agent.account();
+        let removals = self.lock().removals.get(&account).cloned().unwrap_or_default();
+        let (missed, others): (Vec<_>, Vec<_>) =
+            stored.iter().cloned().partition(|handler| removals.contains_key(handler));
+        if !missed.is_empty() {
+            match agent.query_handlers(&HandlerQuery::Remove(missed.clone())).await {
+                Ok(_) => self.confirm_removal(&account, &missed),
+                // The end of the run tries again, and reports the error.
+                Err(error) => tracing::debug!(
+                    host = account.host,
+                    error = error.summary,
+                    "handlers are not cleared yet"
+                ),
+            }
+        }
+        let leftovers: HashSet<PendingHandler> = others
             .into_iter()
-            .flat_map(IndexMap::values_mut)
-            .flatten();
-        let leftovers =
-            entries.filter(|entry| entry.is_leftover && except != Some(entry.handler.run.as_str()));
-        let taken = leftovers.map(|entry| {
-            entry.is_leftover = false;
-            entry.handler.clone()
-        });
-        taken.collect()
+            .filter(|handler| !self.lock().notified_in_this_run.contains(handler))
+            .collect();
+        if leftovers.is_empty() {
+            return Ok(false);
+        }
+        // The handshake does not include the notifiers.
+        for Notification { pending, notifier } in agent.query_handlers(&HandlerQuery::List).await? {
+            if leftovers.contains(&pending) {
+                self.lock().add(Entry {
+                    handler: pending,
+                    account: account.clone(),
+                    notifier,
+                    is_leftover: true,
+                });
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns the handlers that earlier runs left for a play on a host.
+    pub(crate) fn leftovers(&self, host: &str, play: &str) -> Vec<Notification> {
+        let state = self.lock();
+        let by_name = state.plays.get(&(host.to_owned(), play.to_owned()));
+        let entries = by_name.into_iter().flat_map(IndexMap::values).flatten();
+        entries
+            .filter(|entry| entry.is_leftover)
+            .map(|entry| Notification {
+                pending: entry.handler.clone(),
+                notifier: entry.notifier.clone(),
+            })
+            .collect()
+    }
+
+    /// Treats a leftover as if this run had notified it.
+    pub(crate) fn take_over(&self, handler: &PendingHandler) {
+        let mut state = self.lock();
+        let by_name = state.plays.get_mut(&(handler.host.clone(), handler.play.clone()));
+        for entry in by_name.and_then(|names| names.get_mut(&handler.handler)).into_iter().flatten()
+        {
+            entry.is_leftover &= entry.handler != *handler;
+        }
+    }
+
+    /// Records that these handlers must be removed from an account's file.
+    pub(crate) fn begin_removal(
+        &self,
+        account: &Account,
+        handlers: &[PendingHandler],
+        has_run: bool,
+    ) {
+        let removals = handlers.iter().map(|handler| (handler.clone(), has_run));
+        self.lock().removals.entry(account.clone()).or_default().extend(removals);
+    }
+
+    pub(crate) fn confirm_removal(&self, account: &Account, handlers: &[PendingHandler]) {
+        if let Some(removals) = self.lock().removals.get_mut(account) {
+            handlers.iter().for_each(|handler| _ = removals.remove(handler));
+        }
+    }
+
+    /// Returns the handlers that have run, and whose removal is not confirmed.
+    pub(crate) fn uncleared(&self) -> ByAccount {
+        let mut uncleared = ByAccount::new();
+        for (account, removals) in &self.lock().removals {
+            for (handler, _) in removals.iter().filter(|(_, has_run)| **has_run) {
+                uncleared.entry(account.clone()).or_default().push(handler.clone());
+            }
+        }
+        uncleared
     }
 
     /// Removes a play's handlers on a host that this run notified or took over, and those of the
@@ -94,7 +174,7 @@ impl PendingHandlers {
         play: &str,
         remaining: &[String],
         resumed: Option<&str>,
-    ) -> ByAgent {
+    ) -> ByAccount {
         let remaining: HashSet<&String> = remaining.iter().collect();
         let pending_names = self
             .lock()
@@ -103,43 +183,45 @@ impl PendingHandlers {
             .map(|names| names.keys().cloned().collect::<Vec<_>>());
         let names: Vec<String> =
             pending_names.into_iter().flatten().filter(|name| !remaining.contains(name)).collect();
-        self.remove(host, play, &names, |entry| {
+        self.remove_own(host, play, &names, resumed)
+    }
+
+    /// Removes a play's handlers with these names on a host, unless an earlier run other than
+    /// `resumed` left them.
+    pub(crate) fn remove_own(
+        &self,
+        host: &str,
+        play: &str,
+        names: &[String],
+        resumed: Option<&str>,
+    ) -> ByAccount {
+        self.remove(host, play, names, |entry| {
             !entry.is_leftover || resumed == Some(entry.handler.run.as_str())
         })
     }
 
-    /// Removes a play's handlers with these names on a host, unless an earlier run left them.
-    pub(crate) fn cancel_notifications(&self, host: &str, play: &str, names: &[String]) -> ByAgent {
-        self.remove(host, play, names, |entry| !entry.is_leftover)
-    }
-
     /// Removes a play's handlers with these names on a host, whichever run notified them.
-    pub(crate) fn remove_named(&self, host: &str, play: &str, names: &[String]) -> ByAgent {
+    pub(crate) fn remove_named(&self, host: &str, play: &str, names: &[String]) -> ByAccount {
         self.remove(host, play, names, |_| true)
     }
 
-    /// Removes the entries with these names for which `is_done` holds. Returns them, except those
-    /// whose agent is gone.
+    /// Removes the entries with these names for which `is_done` holds, and returns them.
     fn remove(
         &self,
         host: &str,
         play: &str,
         names: &[String],
         is_done: impl Fn(&Entry) -> bool,
-    ) -> ByAgent {
+    ) -> ByAccount {
         let mut state = self.lock();
-        let mut removed = ByAgent::new();
+        let mut removed = ByAccount::new();
         let Some(by_name) = state.plays.get_mut(&(host.to_owned(), play.to_owned())) else {
             return removed;
         };
         for name in names {
             let Some(entries) = by_name.get_mut(name) else { continue };
             for entry in entries.extract_if(.., |entry| is_done(entry)) {
-                let Some(agent) = entry.agent.upgrade() else { continue };
-                match removed.iter_mut().find(|(other, _)| Arc::ptr_eq(other, &agent)) {
-                    Some((_, handlers)) => handlers.push(entry.handler),
-                    None => removed.push((agent, vec![entry.handler])),
-                }
+                removed.entry(entry.account).or_default().push(entry.handler);
             }
             if entries.is_empty() {
                 by_name.swap_remove(name);

@@ -29,6 +29,8 @@ pub use maintenance::drift::UncheckedTask;
 pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
 pub use maintenance::inject_drift::InjectedDrift;
 pub use maintenance::ledgers::UserLedger;
+#[doc(hidden)]
+pub use maintenance::pending_handlers::StoredHandlers;
 pub use plan::event::{Counts, UnfinishedHost};
 pub use run::batch::prompts::{PromptFn, Prompts};
 pub use run::confirmation::StepConfirmation;
@@ -97,6 +99,7 @@ impl Run {
                         .into_iter()
                         .for_each(|warning| self.warn(warning));
                 }
+                language::locks::lock(&self.upcoming_plays).pop_front();
                 play::run(self, &occurrence, &dir).await?;
                 self.report_file_warnings();
                 let errors = std::mem::take(&mut *language::locks::lock(&self.termination.errors));
@@ -131,6 +134,7 @@ impl Run {
         self: &Arc<Run>,
         paths: &[PathBuf],
     ) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
+        language::locks::lock(&self.upcoming_plays).clear();
         let (mut graphs, mut problems) = (Vec::new(), Vec::new());
         for path in paths {
             for occurrence in self.load_plays(path, &[], 0)? {

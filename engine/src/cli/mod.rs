@@ -25,7 +25,7 @@ mod vault;
 
 use inspection::{check, explain, facts, graph, inventory, schema};
 
-use records::{drift, history, project};
+use records::{drift, handlers, history, project};
 
 use ansible::{adhoc, program_name};
 use clap::{CommandFactory, Parser, Subcommand};
@@ -71,6 +71,7 @@ enum Command {
     Show(saved::Show),
     Drift(drift::Drift),
     History(history::History),
+    Handlers(handlers::Handlers),
     Project(project::Project),
     Test(test::Test),
     #[command(alias = "validate")]
@@ -191,6 +192,7 @@ pub fn main() -> ExitCode {
         Command::Show(command) => command.run(),
         Command::Drift(command) => command.run(),
         Command::History(command) => command.run(),
+        Command::Handlers(command) => command.run(),
         Command::Project(command) => command.run(),
         Command::Test(command) => command.run(),
         Command::Check(command) => command.run(),

@@ -1,6 +1,7 @@
 //! Records the changes that a module run makes and the resources that it manages.
 
 use crate::overlay::creators::PossibleEffects;
+use crate::state_files::pending_handlers::{self, Notifier};
 use crate::{Host, normalize_path};
 use protocol::change::Change;
 use protocol::ledger::Resource;
@@ -226,10 +227,23 @@ impl Host {
         {
             journal_entry.write();
         }
-        let pending_handlers = std::mem::take(&mut self.owes);
-        if self.live && !pending_handlers.is_empty() {
-            let written = crate::state_files::pending_handlers::file_path()
-                .map(|file| crate::state_files::pending_handlers::add(&file, &pending_handlers));
+        self.persist_pending_handlers();
+    }
+
+    /// Sets the task that is stored with the pending handlers of this module run.
+    #[doc(hidden)]
+    pub fn set_notifier(&mut self, notifier: Option<Notifier>) {
+        notifier.into_iter().for_each(|notifier| self.memory.module_run.set(notifier));
+    }
+
+    /// Writes the task's pending handlers (`owes`) to disk. Writes nothing in a plan.
+    #[doc(hidden)]
+    pub fn persist_pending_handlers(&mut self) {
+        let handlers = std::mem::take(&mut self.owes);
+        if self.live && !handlers.is_empty() {
+            let notifier = self.memory.module_run.get::<Notifier>();
+            let written = pending_handlers::file_path()
+                .map(|file| pending_handlers::add(&file, &handlers, notifier));
             if let Some(Err(why)) = written {
                 self.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
             }

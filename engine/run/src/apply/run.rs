@@ -11,6 +11,7 @@ pub(crate) mod host_queue;
 pub(crate) mod inventory_state;
 pub(crate) mod known_secrets;
 pub(crate) mod limits;
+pub(crate) mod notifiers;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod python_libraries;
@@ -20,6 +21,7 @@ pub(crate) mod review;
 pub(crate) mod rules;
 pub(crate) mod selection;
 pub(crate) mod settings;
+mod uncleared_handlers;
 
 use crate::graph::Step;
 use crate::graph::compile::Compiler;
@@ -34,6 +36,7 @@ use language::diagnostic::Diagnostic;
 use language::template::{Scope, Templates};
 use language::yaml::Node;
 use limits::ConcurrencyLimits;
+use notifiers::UpcomingPlay;
 use package_tasks::PackageTasks;
 use plan::compare::{Guard, GuardedRun};
 use plan::event::{Event, Observer};
@@ -47,6 +50,7 @@ use remote::Remotes;
 use rules::RunRules;
 use selection::SelectionState;
 use settings::{MoreSettings, Settings};
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
@@ -82,6 +86,8 @@ pub struct Run {
     pub commit: CommitLookup,
     /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
+    /// The plays that have not started, in order.
+    pub(crate) upcoming_plays: Mutex<VecDeque<UpcomingPlay>>,
     /// The reviewed plan and the rules that restrict what the run may change.
     pub(crate) rules: RunRules,
     /// Connections over which the run has changed login access.
@@ -176,6 +182,7 @@ impl Run {
         Arc::new_cyclic(|this| Run {
             weak_self: this.clone(),
             commit,
+            upcoming_plays: Mutex::default(),
             finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
             limits: ConcurrencyLimits::new(setup.settings.forks),

@@ -1,5 +1,6 @@
 //! Commands that work with the hosts' records of earlier runs.
 
 pub(super) mod drift;
+pub(super) mod handlers;
 pub(super) mod history;
 pub(super) mod project;

@@ -1,6 +1,8 @@
 //! The state files on a host, apart from the ledger and the journal, which build on this module.
 
 pub mod applied_plans;
+#[doc(hidden)]
+pub mod handler_queries;
 pub(crate) mod journal_files;
 pub mod leftovers;
 pub mod pending_handlers;

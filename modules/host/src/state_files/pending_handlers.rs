@@ -8,7 +8,7 @@
 use crate::state_files::store;
 use protocol::messages::PendingHandler;
 use serde::{Deserialize, Serialize};
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -20,11 +20,35 @@ pub use crate::compat::state_files_pending_handlers::*;
 /// Up to this size, the file is simply rewritten.
 const SMALL_FILE_BYTES: u64 = 4096;
 
+/// The task that notified a handler.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notifier {
+    /// Identifies the task within its play. Only the controller interprets it.
+    pub key: String,
+    /// The task's name.
+    pub task: String,
+    /// The task's project.
+    pub project: Option<String>,
+}
+
+/// An entry of the file.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notification {
+    /// The handler that was notified.
+    #[serde(flatten)]
+    pub pending: PendingHandler,
+    /// The last task that notified it; `None` for a prune, and in files of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifier: Option<Notifier>,
+}
+
 /// One line of the log.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Update {
-    Add(Vec<PendingHandler>),
+    Add(Vec<Notification>),
     Remove(Vec<PendingHandler>),
 }
 
@@ -37,14 +61,15 @@ pub fn file_path() -> Option<PathBuf> {
 /// and a notice, and is renamed as damaged if `may_modify` is true.
 pub fn load(may_modify: bool) -> Vec<PendingHandler> {
     let Some(file) = file_path() else { return Vec::new() };
-    read(&file).unwrap_or_else(|why| {
+    let notifications = read(&file).unwrap_or_else(|why| {
         let why = format!("the handlers left pending by earlier runs are unknown: {why}");
         // Report the problem even if the file cannot be moved.
         if !may_modify || store::rename_as_damaged(&file, &why).is_err() {
             store::queue_notice(why);
         }
         Vec::new()
-    })
+    });
+    notifications.into_iter().map(|notification| notification.pending).collect()
 }
 
 /// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and
@@ -52,8 +77,15 @@ pub fn load(may_modify: bool) -> Vec<PendingHandler> {
 ///
 /// # Errors
 /// Returns the path and the OS error.
-pub(crate) fn add(file: &Path, handlers: &[PendingHandler]) -> Result<(), String> {
-    update(file, Update::Add(handlers.to_vec()))
+pub(crate) fn add(
+    file: &Path,
+    handlers: &[PendingHandler],
+    notifier: Option<&Notifier>,
+) -> Result<(), String> {
+    let notifications = handlers
+        .iter()
+        .map(|pending| Notification { pending: pending.clone(), notifier: notifier.cloned() });
+    update(file, Update::Add(notifications.collect()))
 }
 
 /// Removes handlers that have run from the file of pending handlers.
@@ -77,7 +109,7 @@ fn log_path(file: &Path) -> PathBuf {
     file.with_extension("log")
 }
 
-fn read(file: &Path) -> Result<Vec<PendingHandler>, String> {
+pub(super) fn read(file: &Path) -> Result<Vec<Notification>, String> {
     // The log comes first, in case another agent is merging it. Applying it twice does no harm.
     let updates = read_log(file)
         .map_err(|error| format!("{} cannot be read: {error}", log_path(file).display()))?;
@@ -100,19 +132,24 @@ fn read_log(file: &Path) -> io::Result<Vec<Update>> {
 }
 
 /// Applies additions and removals to `handlers`, keeping their order and dropping duplicates.
-fn apply_updates(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
-    let mut pending: HashSet<PendingHandler> = handlers.iter().cloned().collect();
-    for update in updates {
+fn apply_updates(handlers: &mut Vec<Notification>, updates: Vec<Update>) {
+    let mut order = Vec::new();
+    let mut notifiers = HashMap::new();
+    for update in [Update::Add(std::mem::take(handlers))].into_iter().chain(updates) {
         match update {
             Update::Add(added) => {
-                handlers.extend(added.into_iter().filter(|handler| pending.insert(handler.clone())))
+                for Notification { pending, notifier } in added {
+                    order.push(pending.clone());
+                    notifiers.insert(pending, notifier);
+                }
             }
             Update::Remove(removed) => {
-                removed.iter().for_each(|handler| _ = pending.remove(handler))
+                removed.iter().for_each(|handler| _ = notifiers.remove(handler))
             }
         }
     }
-    handlers.retain(|handler| pending.remove(handler));
+    let remaining = order.iter().filter_map(|pending| notifiers.remove_entry(pending));
+    handlers.extend(remaining.map(|(pending, notifier)| Notification { pending, notifier }));
 }
 
 /// Stores an update under the directory's lock: rewrites a small file, or appends to the log of a
@@ -171,8 +208,8 @@ mod tests {
         let file = dir.path().join("engine/handlers.json");
         remove(&file, &[owed("none")]).expect("nothing to do");
         assert!(!file.exists());
-        add(&file, &[owed("a"), owed("b")]).expect("written");
-        add(&file, &[owed("a")]).expect("written");
+        add(&file, &[owed("a"), owed("b")], None).expect("written");
+        add(&file, &[owed("a")], None).expect("written");
         let read = |file: &Path| store::read::<Vec<PendingHandler>>(file).expect("whole");
         assert_eq!(read(&file), [owed("a"), owed("b")]);
         remove(&file, &[owed("a")]).expect("written");
@@ -180,7 +217,7 @@ mod tests {
         remove(&file, &[owed("b")]).expect("written");
         assert!(!file.exists(), "nothing is left behind");
         std::fs::write(&file, "{").expect("written");
-        add(&file, &[owed("c")]).expect("a damaged file is set aside");
+        add(&file, &[owed("c")], None).expect("a damaged file is set aside");
         assert_eq!(read(&file), [owed("c")]);
     }
 
@@ -190,11 +227,11 @@ mod tests {
         let file = dir.path().join("handlers.json");
         let all: Vec<PendingHandler> =
             (0..300).map(|number| owed(&format!("Reload {number}"))).collect();
-        add(&file, &all[..200]).expect("written");
+        add(&file, &all[..200], None).expect("written");
         let before = fs::read(&file).expect("written");
         all[200..]
             .iter()
-            .for_each(|handler| add(&file, std::slice::from_ref(handler)).expect("appended"));
+            .for_each(|handler| add(&file, std::slice::from_ref(handler), None).expect("appended"));
         assert_eq!(fs::read(&file).expect("written"), before);
 
         OpenOptions::new()
@@ -206,7 +243,8 @@ mod tests {
         all[..290]
             .iter()
             .for_each(|handler| remove(&file, std::slice::from_ref(handler)).expect("appended"));
-        assert_eq!(read(&file).expect("readable"), all[290..]);
+        let remaining = read(&file).expect("readable");
+        assert!(remaining.iter().map(|entry| &entry.pending).eq(&all[290..]));
         merge_log(&file).expect("merged");
         assert_eq!(store::read::<Vec<PendingHandler>>(&file).expect("readable"), all[290..]);
         assert!(!log_path(&file).exists());

@@ -5,6 +5,7 @@ use host::Host;
 use host::ledger::TaskSecrets;
 use host::ledger::undo::UndoRecording;
 use host::packages::PackageManager;
+use host::state::handler_queries::NOTIFIER_ARGUMENT;
 use protocol::messages::{Request, ToAgent};
 use protocol::review::REVIEW_ARGUMENT;
 use protocol::value::{Map, Value};
@@ -61,6 +62,7 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     let names: Vec<String> =
         names.iter().map(|name| name.trim().to_string()).filter(|name| !name.is_empty()).collect();
     options.shift_remove(REVIEW_ARGUMENT);
+    options.shift_remove(NOTIFIER_ARGUMENT);
     options.shift_remove(TaskSecrets::ARGUMENT);
     options.shift_remove(UndoRecording::ARGUMENT);
     let state = options.shift_remove(&Value::str("state")).map(|state| state.to_string());

@@ -2,9 +2,12 @@
 
 use super::TaskContext;
 use crate::vars::HostScope;
+use host::state::pending_handlers::Notifier;
 use language::diagnostic::Result;
+use language::locks::lock;
 use language::yaml::{Data, Node};
-use protocol::messages::PendingHandler;
+use protocol::messages::{PendingHandler, Request};
+use std::sync::Arc;
 
 impl TaskContext<'_> {
     /// Returns true if the task may notify handlers.
@@ -39,6 +42,26 @@ impl TaskContext<'_> {
                 .all(|(name, _)| !self.batch.handlers_notified_by(self.run, name).is_empty())
         };
         !self.may_notify() || self.notified_handlers(&self.scope).is_ok_and(all_exist)
+    }
+
+    /// Returns the key by which a later run finds this task. A handler has no position of its own,
+    /// so it passes on the key of the task that notified it.
+    pub(crate) fn notifier_key(&self) -> Option<Arc<str>> {
+        if self.task_info.handler {
+            self.run.progress.current_notifier_key(self.host)
+        } else {
+            lock(&self.batch.outline).key(self.task_info.id)
+        }
+    }
+
+    /// Makes the host store this task with the request's pending handlers (`owes`).
+    pub(crate) fn attach_notifier(&self, request: &mut Request) {
+        if !request.owes.is_empty()
+            && let Some(key) = self.notifier_key()
+        {
+            let (task, project) = (self.task_info.name.clone(), self.run.settings.project.clone());
+            Notifier { key: key.to_string(), task, project }.attach(request);
+        }
     }
 
     /// Returns the handlers that the host must record as pending before this task changes it, so

@@ -42,7 +42,7 @@ impl Batch {
                 notified_hosts.push(host.clone());
             }
         }
-        notified_hosts.iter().for_each(|host| self.notify_pending(run, host));
+        notified_hosts.iter().for_each(|host| self.notify_pending(run, host, step));
         let hosts: Vec<Arc<str>> =
             notified_hosts.into_iter().filter(|h| run.progress.any_notified(h)).collect();
         if hosts.is_empty() {

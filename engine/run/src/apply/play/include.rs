@@ -7,6 +7,7 @@ use crate::apply::run::batch::includes::{IncludeRequest, expand_include};
 use crate::graph::Step;
 use crate::graph::dag::{Edge, Fragment, Hosts, Vertex};
 use crate::graph::scheduler::GraphEdit;
+use language::locks::lock;
 use std::sync::Arc;
 
 /// Adds the steps that the hosts requested. Hosts with the same include run it together.
@@ -46,6 +47,12 @@ pub(crate) fn expand_includes(
     for (request, members) in groups {
         match expand_include(run, batch, step, &request) {
             Ok(expansion) if expansion.problems.is_empty() => {
+                lock(&batch.outline).add_included(
+                    step,
+                    request.item_index,
+                    &expansion.steps,
+                    &members,
+                );
                 fragments.push((expansion.steps, members.into()))
             }
             Ok(expansion) => {

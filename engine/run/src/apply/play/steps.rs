@@ -14,6 +14,7 @@ use crate::graph::scheduler::{GraphEdit, ReleaseHandle};
 use crate::graph::{SectionKind, Step, StepKind};
 use crate::vars::ExpectedEffects;
 use language::locks::read;
+use plan::event::Status;
 use std::sync::Arc;
 
 /// Executes one node of a play's graph: a step, a barrier, an include or a handler flush. Returns
@@ -159,14 +160,16 @@ impl Batch {
                 if notified_count > 0 && self.is_confirmed(run, step).await {
                     slot.wait_for_turn().await;
                     let snapshot = slot.snapshot(false, false).await;
-                    if task::run_task(run, self, step, host, slot, &snapshot).await.is_err() {
+                    let Ok(status) = task::run_task(run, self, step, host, slot, &snapshot).await
+                    else {
                         // The run was stopped before the handler began, so it remains pending.
                         return;
-                    }
-                    let has_not_failed = |host: &&Arc<str>| {
-                        run.progress.exit_reason(host).is_none_or(|exit| exit == HostExit::Ended)
                     };
-                    for host in for_hosts.iter().filter(has_not_failed) {
+                    // With `force_handlers` or `always`, a handler can succeed on a failed host.
+                    let has_succeeded = status == Some(Status::Ok) && !step.is_include();
+                    for host in
+                        for_hosts.iter().filter(|h| has_succeeded || !run.progress.has_failed(h))
+                    {
                         self.clear_pending_handler(run, host, *number).await;
                     }
                 }

@@ -513,7 +513,7 @@ fn needs_login(connection: &Connection) -> bool {
 }
 
 /// Returns true if ssh reported that the server denied the login.
-fn is_permission_denied(error: &Diagnostic) -> bool {
+pub(super) fn is_permission_denied(error: &Diagnostic) -> bool {
     error.notes.iter().any(|line| line.contains("Permission denied"))
 }
 

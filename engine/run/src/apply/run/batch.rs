@@ -5,10 +5,12 @@ pub(crate) mod handler_table;
 pub(crate) mod handlers;
 pub(crate) mod includes;
 pub(crate) mod instance;
+mod leftover_handlers;
 pub(crate) mod prompts;
 
 use super::Run;
 use super::host_order::Turns;
+use super::notifiers::PlayOutline;
 use super::progress::HostExit;
 use crate::graph::dag::{Hosts, Strategy};
 use crate::graph::dependencies::Dependencies;
@@ -31,6 +33,8 @@ pub(crate) struct Batch {
     /// earlier play.
     pub(crate) failed_earlier: Vec<String>,
     pub(crate) handlers: Mutex<HandlerTable>,
+    /// Locates the tasks that notify handlers.
+    pub(crate) outline: Mutex<PlayOutline>,
     /// The files and roles that hosts have requested, by step. Kept until all hosts have reached
     /// the include.
     pub(crate) include_requests: Mutex<HashMap<u32, IncludeRequests>>,

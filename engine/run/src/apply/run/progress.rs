@@ -52,6 +52,10 @@ struct HostProgress {
     pending: HashMap<String, BTreeSet<usize>>,
     /// The inverse of `pending`.
     names_by_handler: HashMap<usize, BTreeSet<String>>,
+    /// The key of the task that led to each handler's notification.
+    notifier_keys: HashMap<usize, Arc<str>>,
+    /// The handler that started last.
+    current_handler: Option<usize>,
     failure_variables: Map,
     ended_roles: Vec<Arc<RoleInstance>>,
     /// Roles that have run a task. The key is the first use of the role with the same parameters.
@@ -347,7 +351,33 @@ impl Progress {
 
     /// Returns true if a handler was notified, and marks it as running.
     pub fn take_notified(&self, host: &str, handler: usize) -> bool {
-        self.with_host(host, |h| h.notified.remove(&handler))
+        self.with_host(host, |h| {
+            let was_notified = h.notified.remove(&handler);
+            if was_notified {
+                h.current_handler = Some(handler);
+            }
+            was_notified
+        })
+    }
+
+    /// Records the key of the task that led to the notification of these handlers.
+    pub(crate) fn set_notifier_key(&self, host: &str, handlers: &[usize], key: Option<Arc<str>>) {
+        let Some(key) = key else { return };
+        self.with_host(host, |h| {
+            h.notifier_keys.extend(handlers.iter().map(|handler| (*handler, key.clone())))
+        });
+    }
+
+    /// Returns the key of the task that led to the running handler.
+    pub(crate) fn current_notifier_key(&self, host: &str) -> Option<Arc<str>> {
+        self.with_host(host, |h| h.notifier_keys.get(&h.current_handler?).cloned())
+    }
+
+    /// Returns true if the host has failed, even if it still has an `always` section to run.
+    pub(crate) fn has_failed(&self, host: &str) -> bool {
+        self.with_host(host, |h| {
+            h.has_unrescued_failure || h.host_exit.is_some_and(|exit| exit != HostExit::Ended)
+        })
     }
 
     /// Returns true if a handler was notified and has not started.
@@ -378,6 +408,7 @@ impl Progress {
             h.may_not_be_notified.clear();
             h.pending.clear();
             h.names_by_handler.clear();
+            h.notifier_keys.clear();
             if h.host_exit == Some(HostExit::Ended) {
                 h.host_exit = None;
             }

@@ -36,6 +36,7 @@ pub(crate) fn notify(
             ctx.run.warn(error);
         }
         ctx.run.progress.notify(ctx.host, &name, &handler_numbers, is_certain);
+        ctx.run.progress.set_notifier_key(ctx.host, &handler_numbers, ctx.notifier_key());
         handler_numbers.iter().for_each(|_| {
             ctx.run
                 .observer

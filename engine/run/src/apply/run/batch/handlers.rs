@@ -7,7 +7,6 @@ use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
-use protocol::messages::PendingHandler;
 
 impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
@@ -16,40 +15,16 @@ impl Batch {
             && run.progress.exit_reason(host) == Some(HostExit::Failed)
     }
 
-    /// Notifies the handlers that an earlier run had notified but not run. Does nothing unless
-    /// hosts record pending handlers (`settings.remembers`).
-    pub(crate) fn notify_pending(&self, run: &Run, host: &str) {
-        if !run.settings.remembers {
-            return;
-        }
-        // A resumed run replays the steps up to the first unfinished one, and those notify their
-        // handlers again. Later steps run from scratch, so they may find nothing to change and
-        // notify nothing.
-        let replayed_run =
-            run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
-        for PendingHandler { handler, run: notifying_run, .. } in
-            run.remotes.take_pending_handlers(host, &self.instance.name, replayed_run)
-        {
-            let handler_numbers = self.handlers_notified_by(run, &handler);
-            if handler_numbers.is_empty() {
-                continue;
-            }
-            if run.resumed_run() != Some(notifying_run.as_str()) {
-                run.warn(Diagnostic::input(format!(
-                    "{host}: the handler `{handler}` was notified by an earlier run that ended before running it"
-                )));
-            }
-            run.progress.notify(host, &handler, &handler_numbers, true);
-        }
-    }
-
     /// Removes a handler that has run from the host's record of pending handlers. A resumed run
     /// does this only once the host is past the replayed steps: until then the handler's result is
     /// merely replayed, and the interrupted run may have notified it again afterwards.
     pub(crate) async fn clear_pending_handler(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.record_handler_finished(host, number);
-        if run.live && run.settings.remembers && run.records.journal.is_past_resume_point(host) {
-            run.remotes.mark_handlers_run(host, &self.instance.name, &names).await;
+        let resumed = run.resumed_run();
+        let is_replayed = resumed.is_some() && !run.records.journal.is_past_resume_point(host);
+        if run.live && run.settings.remembers && !is_replayed {
+            Box::pin(run.remotes.mark_own_handlers_run(host, &self.instance.name, &names, resumed))
+                .await;
         }
     }
 

@@ -1,0 +1,69 @@
+//! Lists and discards the handlers that earlier runs left pending.
+
+use crate::apply::run::Run;
+use crate::apply::run::records::queries::Login;
+use futures::future::{BoxFuture, join_all};
+use host::state::handler_queries::HandlerQuery;
+use host::state::pending_handlers::Notification;
+use language::diagnostic::{Diagnostic, Kind, Result};
+
+/// The pending handlers that one user stores on a host.
+pub struct StoredHandlers {
+    /// The user.
+    pub user: String,
+    /// The handlers. They include those of other hosts that have delegated tasks to this one.
+    pub notifications: Vec<Notification>,
+    login: Login,
+}
+
+impl Run {
+    /// Reads the pending handlers of every user that has a ledger on these hosts. Includes an error
+    /// for each host or user that cannot be read.
+    #[doc(hidden)]
+    pub fn read_pending_handlers<'a>(
+        &'a self,
+        hosts: &'a [String],
+    ) -> BoxFuture<'a, Vec<Result<StoredHandlers>>> {
+        Box::pin(async move {
+            let (mut users, mut results) = (Vec::new(), Vec::new());
+            for (host, ledgers) in self.read_ledgers(hosts).await {
+                let ledgers = match ledgers {
+                    Ok(ledgers) => ledgers,
+                    Err(error) => {
+                        results.push(Err(error));
+                        continue;
+                    }
+                };
+                let root = ledgers.is_root_ledger_unread().then_some("root");
+                for user in ledgers.unread_users.iter().map(String::as_str).chain(root) {
+                    let summary = format!("cannot read the pending handlers of {user} on {host}");
+                    results.push(Err(Box::new(Diagnostic::new(Kind::Failed, summary))));
+                }
+                users.extend(
+                    ledgers.users.into_iter().map(|ledger| (ledger.content.user, ledger.login)),
+                );
+            }
+            let reads = users.into_iter().map(|(user, login)| self.read_user_handlers(user, login));
+            results.extend(join_all(reads).await);
+            results
+        })
+    }
+
+    /// Removes these handlers from the host that stores them.
+    #[doc(hidden)]
+    pub fn discard_handlers<'a>(&'a self, stored: &'a StoredHandlers) -> BoxFuture<'a, Result<()>> {
+        let query = HandlerQuery::Remove(
+            stored.notifications.iter().map(|entry| entry.pending.clone()).collect(),
+        );
+        Box::pin(async move {
+            let (connection, user) = &stored.login;
+            self.remotes.query_handlers(connection, user.as_ref(), &query).await.map(drop)
+        })
+    }
+
+    async fn read_user_handlers(&self, user: String, login: Login) -> Result<StoredHandlers> {
+        let notifications =
+            self.remotes.query_handlers(&login.0, login.1.as_ref(), &HandlerQuery::List).await?;
+        Ok(StoredHandlers { user, notifications, login })
+    }
+}

@@ -1,0 +1,73 @@
+//! A host's records survive reboots during an apply.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::path::Path;
+use tests::{Hosts, Program};
+
+const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
+
+/// The login user and root each store a pending handler before the reboot.
+const SITE: &str = "
+- hosts: all
+  gather_facts: false
+  tasks:
+    - {copy: {dest: /home/ubuntu/app.conf, content: '{{ method }}'}, notify: Migrate}
+    - {copy: {dest: /etc/boot.conf, content: '{{ method }}'}, become: true, notify: '{{ method }}'}
+  handlers:
+    - {name: module, reboot: , become: true}
+    - {name: Migrate, shell: echo migrated >>/var/log/migrations, become: true}
+    - {name: command, shell: systemctl reboot; sleep 100, become: true, ignore_unreachable: true, ignore_errors: true}
+";
+
+fn project(hosts: &Hosts, user: &str, playbook: &str) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory(user)).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), playbook).unwrap();
+    directory
+}
+
+#[track_caller]
+fn engine(directory: &Path, command: &str) {
+    let args = command.split(' ').chain(["-i", "hosts.yaml"]);
+    Program::engine(args, directory, directory).run().expect_exit(0);
+}
+
+#[test]
+fn handlers_at_and_after_a_reboot_run_once() {
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let directory = project(&hosts, "ubuntu", SITE);
+    for method in ["module", "command"] {
+        let boot = hosts.sh(0, BOOT_ID);
+        engine(directory.path(), &format!("apply --yes -e method={method}"));
+        assert_ne!(hosts.sh(0, BOOT_ID), boot, "{method}");
+        engine(directory.path(), &format!("plan --detailed-exitcode -e method={method}"));
+        engine(directory.path(), "drift");
+        assert_eq!(
+            hosts.sh(0, "find /var/lib/engine/runs /home/ubuntu/.local/state/engine/runs -type f"),
+            ""
+        );
+    }
+    assert_eq!(hosts.sh(0, "cat /var/log/migrations"), "migrated\nmigrated\n");
+    // The undo is partial, because commands have run.
+    Program::engine(["undo", "--yes", "-i", "hosts.yaml"], directory.path(), directory.path())
+        .run()
+        .expect_exit(2);
+    assert_eq!(hosts.sh(0, "cat /etc/boot.conf /home/ubuntu/app.conf"), "modulemodule");
+}
+
+#[test]
+fn a_login_after_a_reboot_cancels_a_scheduled_rollback() {
+    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    // The command simulates a long uptime, and a rollback that the shutdown has scheduled.
+    let playbook = "
+- hosts: all
+  gather_facts: false
+  tasks:
+    - copy: {dest: /etc/ssh/sshd_config.d/alive.conf, content: ClientAliveInterval 300}
+    - raw: for guard in /var/lib/engine/guards/*; do printf 99999999999 >$guard/access; touch $guard/left; done
+    - reboot:
+";
+    engine(project(&hosts, "root", playbook).path(), "apply --yes");
+    assert_eq!(hosts.sh(0, "cat /etc/ssh/sshd_config.d/alive.conf"), "ClientAliveInterval 300");
+}
