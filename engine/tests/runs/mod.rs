@@ -9,6 +9,8 @@ mod drift;
 mod generated;
 mod host_state;
 mod interruptions;
+mod last_result;
+mod leftover_handlers;
 mod linear_order;
 mod local;
 mod lock;

@@ -12,7 +12,9 @@ use host::ledger::{self, ModuleRegistry, RunLog, TaskSecrets, TrackedTask};
 use host::overlay::creators::{HostObject, PossibleEffects};
 use host::processes::background;
 use host::processes::background::Job;
+use host::state::handler_queries::HandlerQuery;
 use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
+use host::state::pending_handlers::Notifier;
 use host::state::{ledger_file, leftovers, store};
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Request, Response, Status};
@@ -35,6 +37,9 @@ pub(super) struct RunRecords {
     /// The secrets in the arguments of the current request.
     #[serde(skip)]
     secrets: TaskSecrets,
+    /// The task to store with the handlers of the current request.
+    #[serde(skip)]
+    notifier: Option<Notifier>,
 }
 
 /// Plans a task, and applies a live request only if it touches one of the targeted resources
@@ -92,6 +97,10 @@ pub(super) fn handle_request(
     timeout: Option<Duration>,
     records: &mut RunRecords,
 ) -> Response {
+    if let Some(response) = HandlerQuery::handle(&request) {
+        return response;
+    }
+    records.notifier = Notifier::take_from(&mut request);
     if request.live {
         leftovers::enable_tracking();
     }
@@ -309,7 +318,7 @@ fn execute_request(
     records: &mut RunRecords,
 ) -> (Response, StepEffects) {
     if request.module == background::ASYNC_WRAPPER_MODULE {
-        return (start_async_job(find, host, request), StepEffects::default());
+        return (start_async_job(find, host, request, records), StepEffects::default());
     }
     let tracked =
         TrackedTask::of(&request, registry::traits(&request.module), records.secrets.clone());
@@ -342,6 +351,7 @@ fn execute_request(
     host.begin_module_run(live, environment);
     tracked.into_iter().for_each(|task| host.track(task));
     host.owes = notified_handlers;
+    host.set_notifier(records.notifier.clone());
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = secret;
     redacted_content.into_iter().for_each(|text| host.set_redacted_content(text));
@@ -522,10 +532,18 @@ fn retain_applied_changes(
 }
 
 /// Starts an async job in a detached process, and returns the response with its job id.
-fn start_async_job(find: ModuleLookup, host: &mut Host, request: Request) -> Response {
+fn start_async_job(
+    find: ModuleLookup,
+    host: &mut Host,
+    mut request: Request,
+    records: &RunRecords,
+) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
     host.begin_module_run(request.live, request.environment.clone());
+    // The job itself might record its handlers only after they have run.
+    host.owes = std::mem::take(&mut request.owes);
+    host.set_notifier(records.notifier.clone());
     let started = Job::from_request(host, request).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.
@@ -533,6 +551,7 @@ fn start_async_job(find: ModuleLookup, host: &mut Host, request: Request) -> Res
             let Request { module, args, .. } = &job.request;
             host.check_by_dry_run(module, |host| run_module(find, host, module, args))?;
         }
+        host.persist_pending_handlers();
         job.start()
     });
     match started {

@@ -12,6 +12,7 @@ mod guard;
 mod harness;
 mod ledger;
 mod queries;
+mod reboots;
 mod revocation;
 mod services;
 mod sessions;

@@ -4,6 +4,7 @@
 pub(crate) mod drift;
 pub(crate) mod inject_drift;
 pub(crate) mod ledgers;
+pub(crate) mod pending_handlers;
 pub(crate) mod prune;
 mod undo;
 

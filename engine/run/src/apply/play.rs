@@ -11,6 +11,7 @@ use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instantiate_play;
+use crate::apply::run::notifiers::{PlayOutline, UpcomingPlay};
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{PlayListing, PlayOccurrence, Run, play_variables};
 use crate::apply::task::offline;
@@ -98,6 +99,11 @@ pub(crate) fn build_graph(
     if !run.live {
         run.package_tasks.add_upcoming_play(&batch.instance, &steps);
     }
+    lock(&run.upcoming_plays).push_back(UpcomingPlay {
+        name: name.clone(),
+        hosts: batch.instance.batch.clone(),
+        outline: PlayOutline::new(&steps),
+    });
     let mut dag = Dag::new();
     dag::append(&mut dag, &[(steps, batch.hosts())], None, &synchronization_rules(run, &batch));
     Ok((name, dag))
@@ -260,6 +266,7 @@ fn max_fail_percentage(
 /// has ended the play.
 async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
     let steps = skip_to_start_task(run, steps);
+    lock(&batch.outline).retain(&steps);
     if !run.live {
         run.package_tasks.begin_batch(&batch.instance, &steps);
     }
@@ -410,6 +417,7 @@ fn compile(
             0,
         )?)),
         failed_earlier,
+        outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),

@@ -401,6 +401,13 @@ impl RunJournals {
     pub fn close(&mut self, has_succeeded: bool) {
         for (file, log) in &mut self.journals {
             // If this write fails, the steps are entered in the ledger again.
+            if log.is_continued && log.writer.is_none() {
+                // An agent that ended earlier in this run wrote the file. Entries cannot follow a
+                // truncated one.
+                let is_intact =
+                    |out: &File| out.metadata().is_ok_and(|stat| stat.len() == log.length);
+                log.writer = OpenOptions::new().append(true).open(file).ok().filter(is_intact);
+            }
             let _ = log.append(&[JournalEntry::Closed], !has_succeeded);
             if has_succeeded {
                 // If the rename fails, the run looks resumable, but all of its steps are finished.

@@ -18,7 +18,7 @@ use super::{
 use crate::Host;
 use crate::command::quoted;
 use crate::firewall::{Backend, OpenPorts};
-use crate::state_files::run_lock::{ancestor_pids, monotonic_secs, process_start_time};
+use crate::state_files::run_lock::{ancestor_pids, boot_id, monotonic_secs, process_start_time};
 use crate::state_files::store;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -47,6 +47,8 @@ static LAST_HEARTBEAT: AtomicU64 = AtomicU64::new(0);
 /// The marker file that distinguishes lockout backups from those of a task's `revert_after` guard.
 /// They are all removed after a new login succeeds.
 pub(super) const LOCKOUT_BACKUP_MARKER: &str = "access";
+/// Holds the boot ID at the time of the latest change.
+const BOOT_ID_FILE: &str = "boot";
 /// Marks a rollback that a controller has been informed of.
 pub(super) const REPORTED_MARKER: &str = "reported";
 /// Exists while a rollback that was scheduled when the session ended can still be cancelled.
@@ -293,6 +295,7 @@ impl Host {
 /// Creates a rollback's directory and records the time of its latest change.
 fn mark_changed(directory: &Path) -> std::io::Result<()> {
     store::create_directory(directory)?;
+    fs::write(directory.join(BOOT_ID_FILE), boot_id())?;
     fs::write(directory.join(LOCKOUT_BACKUP_MARKER), uptime_ticks().unwrap_or(u64::MAX).to_string())
 }
 
@@ -363,8 +366,11 @@ pub fn resolve_pending_rollbacks() {
             .ok()
             .and_then(|changed| changed.parse::<u64>().ok());
         let Some(changed) = changed_at else { continue };
+        // Ticks restart at every boot.
+        let has_rebooted = fs::read_to_string(directory.join(BOOT_ID_FILE))
+            .is_ok_and(|boot| !boot.is_empty() && boot != boot_id());
         // Whoever removes the token decides the outcome.
-        if login_ticks.is_some_and(|login_ticks| changed < login_ticks)
+        if login_ticks.is_some_and(|login_ticks| has_rebooted || changed < login_ticks)
             && !directory.join(STARTED_MARKER).exists()
         {
             let _ = fs::remove_dir_all(&directory);

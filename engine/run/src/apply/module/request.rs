@@ -220,6 +220,7 @@ pub(crate) async fn send_with_journal_step(
             .map(|attempt| attempt.subject);
         reviewer.restrict(&mut request, subject.as_deref());
     }
+    ctx.attach_notifier(&mut request);
     rules::attach_protection(ctx, target, &mut request)?;
     let result = match reviewer {
         Some(reviewer) => {

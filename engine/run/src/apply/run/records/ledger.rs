@@ -382,23 +382,14 @@ impl Run {
         report.commit = self.commit.get();
         report.recording = self.undo_recording(host);
         self.records.ledger_usage.add_irreversible(host, &mut report);
-        let (query, running) = (Query::Finish(report), self.remotes.agent_targets(host));
-        // A reboot or `reset_connection` has ended these agents. Their declarations are in the
+        let query = Query::Finish(report);
+        // A reboot or `reset_connection` may have ended agents. Their declarations are in the
         // journal.
-        let mut ended = self.records.ledger_usage.logins(host);
-        ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
-        for (connection, user) in ended.into_iter().filter(|_| {
-            !self.is_stopped() && self.progress.exit_reason(host) != Some(HostExit::Unreachable)
-        }) {
-            let connection =
-                running.first().map_or(connection, |(connection, _)| connection.clone());
-            if let Err(error) = self.query_ledger::<()>(&(connection, user), &query).await {
-                tracing::debug!(
-                    host,
-                    error = error.summary,
-                    "the next run will record this one from its journal"
-                );
-            }
+        let exit = self.progress.exit_reason(host);
+        if exit == Some(HostExit::Failed)
+            || !self.is_stopped() && exit != Some(HostExit::Unreachable)
+        {
+            self.remotes.restart_ended_agents(host).await;
         }
         // Agents answer in order, so the reply to `Close` covers these too.
         drop(self.query_running_agents(host, &query).await);
@@ -408,6 +399,7 @@ impl Run {
     /// to do, and a saved plan is marked as fully applied.
     pub fn record_run_end(&self, is_complete: bool) -> BoxFuture<'_, ()> {
         Box::pin(async move {
+            self.clear_remaining_handlers().await;
             let Some(run) = self.ledger_run() else { return };
             futures::future::join_all(
                 run.hosts.iter().map(|host_run| self.send_report(&host_run.host)),
