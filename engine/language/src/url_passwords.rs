@@ -170,6 +170,8 @@ fn map_texts(value: &Value, convert: &dyn Fn(&str) -> String) -> Value {
             .map(|(key, item)| (map_texts(key, convert), map_texts(item, convert)))
             .collect::<Map>()
             .into(),
+        // A diff compares the withheld texts, so that it lists a hidden line that changes.
+        _ if value.is_withheld() => value.withheld(value.displayable_text().map(convert)),
         Value::Secret(secret) => match secret.redacted_form() {
             Some(shown) => value.clone().into_secret_shown_as(convert(shown)),
             None => value.clone().into_secret(),

@@ -78,7 +78,7 @@ pub(crate) struct Attribute {
     /// Identifies the value if `display_value` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
-    /// True if `diff: false` keeps the value out of reports.
+    /// True if reports omit the value, for example because of `diff: false`.
     pub(crate) is_withheld: bool,
 }
 

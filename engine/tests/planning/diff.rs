@@ -363,3 +363,15 @@ fn a_live_plan_separates_the_commit_from_drift() {
     assert_eq!(items(&plan["drift"]).map(name).collect::<Vec<_>>(), [".drifted", ".deleted"]);
     assert_eq!(change_lines(&plan).len(), 3);
 }
+
+#[test]
+fn query_arguments_are_compared_but_not_shown() {
+    let tasks = "
+    - mysql_query: {query: 'SET PASSWORD = %s', positional_args: [canary-old]}
+    - postgresql_query: {query: 'ALTER ROLE app PASSWORD %(new)s', named_args: {new: canary-old}}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    edit(&project, "site.yaml", "canary-old", "canary-new");
+    let report = run_json(&project, 0, DIFF);
+    assert_eq!(change_lines(&report).len(), 2, "{report}");
+    assert!(!report.to_string().contains("canary"), "{report}");
+}

@@ -42,3 +42,17 @@ fn errors_and_their_source_lines_omit_the_password() {
     let output = project.run(3, "apply --yes");
     assert!(output.contains("@example.org") && !output.contains("canary"), "{output}");
 }
+
+#[test]
+fn a_private_file_with_a_url_is_planned_and_applied() {
+    let project = Project::with_tasks(
+        "\n    - lineinfile: {path: env, regexp: ^URL, line: 'URL=db://me:canary-new@db', mode: '0600'}\n",
+    );
+    project.write("env", "TOKEN=canary\nURL=db://me:canary-old@db\n");
+    let plan = project.run(0, "plan --format markdown --out plan.json");
+    assert!(plan.contains("+URL=db://me:(sensitive)@db"), "{plan}");
+    let output =
+        plan + &project.lines("plan.json").concat() + &project.run(0, "apply --diff plan.json");
+    assert!(!output.contains("canary"), "{output}");
+    assert_eq!(project.lines("env"), ["TOKEN=canary", "URL=db://me:canary-new@db"]);
+}

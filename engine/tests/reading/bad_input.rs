@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{SshServer, launcher, skip_or_fail};
+use crate::support::{SshServer, launcher};
 use insta::assert_snapshot;
 use std::fmt::Write;
 use std::net::TcpListener;
@@ -580,16 +580,9 @@ fn no_permission() {
 }
 
 #[test]
+#[ignore = "needs user namespaces"]
 fn disk_full() {
     let unshare_args = ["--user", "--map-root-user", "--mount"];
-    if !Command::new("unshare")
-        .args(unshare_args)
-        .arg("true")
-        .output()
-        .is_ok_and(|out| out.status.success())
-    {
-        return skip_or_fail("`unshare --user --mount` is not allowed");
-    }
     let directory = Directory::with_file(
         "site.yaml",
         play("- copy: {src: large, dest: \"{{ playbook_dir }}/small/copy\"}"),

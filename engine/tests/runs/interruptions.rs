@@ -1,12 +1,11 @@
 //! Interrupted runs: what they print, what keeps running, and the state that the next run finds.
 
 use super::local::{LocalProject, children_of, wait_for_exit};
-use crate::support::launcher;
-use crate::support::launcher::send_signal;
+use crate::support::launcher::{self, send_signal, wait_for_stderr};
 use std::time::Duration;
 
-/// A slow fake package manager.
-const SLOW_PACKAGE_MANAGER: &str = "#!/bin/sh\n[ \"$1\" = ci ] || exit 0\ntouch $HOME/begun\nfor i in 1 2 3 4 5 6 7 8 9 10 11 12; do sleep 0.25; echo $i; done\necho done >>$HOME/log\n";
+/// A fake package manager that keeps printing until the file `finish` exists.
+const SLOW_PACKAGE_MANAGER: &str = "#!/bin/sh\n[ \"$1\" = ci ] || exit 0\ntouch $HOME/begun\nuntil [ -e $HOME/finish ] || [ ! -d $HOME ]; do sleep 0.1; echo working; done\necho done >>$HOME/log\n";
 
 const SITE: &str = r#"
 - name: Web
@@ -60,12 +59,12 @@ fn package_manager_finishes_however_the_run_ends() {
             assert!(wanted.iter().all(|part| output.contains(part)), "{output}");
         }
         assert_eq!(directory.read("log"), "", "the task is still running");
-        let output = directory.engine(0, &["apply", "--yes", "--resume"]);
-        assert!(
-            output.contains("waiting for web")
-                && output.contains("is still running, although that run has ended"),
-            "{signal}: {output}"
-        );
+        let mut resumed = directory.start(&["apply", "--yes", "--resume"]);
+        wait_for_stderr(&mut resumed, "waiting for web");
+        wait_for_stderr(&mut resumed, "is still running, although that run has ended");
+        directory.write("finish", "");
+        let (code, output) = wait_for_exit(resumed);
+        assert_eq!(code, Some(0), "{signal}: {output}");
         // The task is not repeated if the agent was able to record its result.
         let times = if signal == "agent" { 2 } else { 1 };
         assert_eq!(
@@ -94,6 +93,7 @@ fn detached_run_outlives_its_terminal() {
         .unwrap();
     directory.wait_for("begun");
     send_signal("-HUP", run.id());
+    directory.write("finish", "");
     let (code, output) = wait_for_exit(run);
     assert_eq!(
         (code, directory.read("log").as_str()),

@@ -6,7 +6,7 @@ use crate::support::project::Project;
 fn give_up(task: &str) -> String {
     let project =
         Project::with_tasks(&format!(" [{{{task}, until: false, retries: 1, delay: 0}}]"));
-    project.write("key", "-----BEGIN PRIVATE KEY-----\nabc\n-----END PRIVATE KEY-----\n");
+    project.write("key", "-----BEGIN PRIVATE KEY-----\nMC4CAQAwBQYDK2VwBCIEIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n-----END PRIVATE KEY-----\n");
     project.run(3, "apply --yes -i localhost, -c local site.yaml")
 }
 
@@ -35,7 +35,8 @@ fn secrets_stay_hidden() {
         ),
         ("ping: {data: n72}, no_log: true", "no_log", "n72"),
         ("set_fact: {reply: {state: waiting, token: n72}}", "waiting", "n72"),
-        ("slurp: {src: key}", "encoding: base64", "LS0tLS1"),
+        ("command: cat key", "rc: 0", "MC4CAQAw"),
+        ("slurp: {src: site.yaml}", "encoding: base64", "content:"),
     ] {
         let output = give_up(task);
         assert!(output.contains(shown) && !output.contains(hidden), "{output}");

@@ -34,7 +34,7 @@ impl Browser {
             .expect("this test needs chromedriver");
         let output = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
         let port = output
-            .filter_map(|line| line.split("on port ").nth(1).trim_end_matches('.').parse().ok())
+            .filter_map(|line| line.split("on port ").nth(1)?.trim_end_matches('.').parse().ok())
             .find(|port| *port > 0)
             .unwrap();
         let profile = tempfile::tempdir().unwrap();

@@ -93,6 +93,9 @@ pub struct ModuleTraits {
     pub replacing_arguments: &'static [&'static str],
     /// The secret arguments that cannot be recognised by name.
     pub secret_arguments: &'static [&'static str],
+    /// The arguments that often hold secrets, so `engine diff` omits their values.
+    #[doc(hidden)]
+    pub withheld_arguments: &'static [&'static str],
     /// The argument and value with which `--prune` makes a task remove a named resource, such as a
     /// container, that it has created.
     pub prune_argument: Option<(&'static str, &'static str)>,
@@ -144,6 +147,7 @@ impl ModuleTraits {
         file_content_arguments: &[],
         replacing_arguments: &[],
         secret_arguments: &[],
+        withheld_arguments: &[],
         prune_argument: None,
         removal_argument: None,
     };

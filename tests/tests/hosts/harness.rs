@@ -71,7 +71,7 @@ fn state_diff_shows_only_actual_changes() {
 #[ignore = "needs test hosts"]
 fn host_sets_are_isolated_and_cleaned_up() {
     let first = Hosts::for_test(1, &[]);
-    let second = Hosts::for_test(1, &[]).unwrap();
+    let second = Hosts::for_test(1, &[]);
     assert_ne!(first.address(0), second.address(0));
     assert_ne!(first.sh(0, "cat /etc/machine-id"), second.sh(0, "cat /etc/machine-id"));
     second.unplug(0).unwrap();

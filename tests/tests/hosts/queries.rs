@@ -4,8 +4,9 @@ use tests::program::Program;
 use tests::tasks::HostFixture;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn postgresql_runs_queries_once_and_as_written() {
-    let Some(fixture) = HostFixture::new(&["postgresql"]) else { return };
+    let fixture = HostFixture::new(&["postgresql"]);
     fixture.sh("echo 'log_statement = all' | tee -a /etc/postgresql/*/main/postgresql.conf; systemctl restart postgresql");
     fixture.sh("timeout 60 sh -c 'until pg_isready; do sleep 0.1; done'");
     fixture.engine(&["apply", "--yes"], include_str!("queries/postgresql.yaml")).expect_exit(0);
@@ -28,8 +29,9 @@ fn postgresql_runs_queries_once_and_as_written() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn mariadb_runs_queries_once_and_as_written() {
-    let Some(fixture) = HostFixture::new(&["mariadb-server"]) else { return };
+    let fixture = HostFixture::new(&["mariadb-server"]);
     fixture.sh("systemctl start mariadb");
     let run =
         fixture.engine(&["apply", "--yes"], include_str!("queries/mysql.yaml")).expect_exit(0);

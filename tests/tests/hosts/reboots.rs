@@ -34,8 +34,9 @@ fn engine(directory: &Path, command: &str) {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn handlers_at_and_after_a_reboot_run_once() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = project(&hosts, "ubuntu", SITE);
     for method in ["module", "command"] {
         let boot = hosts.sh(0, BOOT_ID);
@@ -57,8 +58,9 @@ fn handlers_at_and_after_a_reboot_run_once() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn a_login_after_a_reboot_cancels_a_scheduled_rollback() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     // The command simulates a long uptime, and a rollback that the shutdown has scheduled.
     let playbook = "
 - hosts: all

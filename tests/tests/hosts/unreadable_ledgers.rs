@@ -14,8 +14,9 @@ const SITE: &str = "
 ";
 
 #[test]
+#[ignore = "needs test hosts"]
 fn records_in_a_private_state_directory_are_read_or_reported() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
     std::fs::write(directory.path().join("site.yaml"), SITE).unwrap();

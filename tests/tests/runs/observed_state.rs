@@ -1,5 +1,7 @@
 //! Modules report ok only for state that they have observed, with the real tools.
 
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 use serde_json::{Value, json};
 use tests::{Hosts, Program};
 
@@ -40,8 +42,9 @@ impl Site {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn sysctl_restores_running_values() {
-    let Some(hosts) = Hosts::for_test(1, &["procps", "nftables"]) else { return };
+    let hosts = Hosts::for_test(1, &["procps", "nftables"]);
     let site = Site::new(&hosts);
     let task = |name: &str, value: u32, reload: bool| json!({"sysctl": {"name": format!("net.ipv4.{name}"), "value": value, "reload": reload, "sysctl_file": "/srv/net.conf"}});
     let running = || hosts.sh(0, "sysctl -n net.ipv4.tcp_syn_retries net.ipv4.tcp_fin_timeout");
@@ -58,8 +61,9 @@ fn sysctl_restores_running_values() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn firewall_reads_the_saved_nftables_ruleset() {
-    let Some(hosts) = Hosts::for_test(1, &["procps", "nftables"]) else { return };
+    let hosts = Hosts::for_test(1, &["procps", "nftables"]);
     let site = Site::new(&hosts);
     let ruleset = "flush ruleset\ntable inet filter {\nchain input {\ntype filter hook input priority 0; policy drop\n\
         ct state established accept\niif lo accept\ntcp dport 22 accept\ntcp dport 81 accept\n}\n}";
@@ -95,8 +99,9 @@ printf '#!/bin/sh\ncase "$*" in *--dry-run*) exit 2;; esac\nexec /srv/venv/bin/p
 cd /srv; echo shop==1 >pins; echo shop >base; printf -- '--requirement base\n--constraint pins\n' >all"#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn pip_does_everything_that_the_task_requests() {
-    let Some(hosts) = Hosts::for_test(1, &["python3-venv"]) else { return };
+    let hosts = Hosts::for_test(1, &["python3-venv"]);
     let site = Site::new(&hosts);
     hosts.sh(0, WHEELS);
     let task = |mut args: Value, options: &str| {
@@ -140,8 +145,9 @@ fn pip_does_everything_that_the_task_requests() {
 }
 
 #[test]
+#[ignore = "needs test hosts"]
 fn apt_checks_for_upgrades_and_unused_packages() {
-    let Some(hosts) = Hosts::for_test(1, &[]) else { return };
+    let hosts = Hosts::for_test(1, &[]);
     let site = Site::new(&hosts);
     site.assert_fails(
         json!({"apt": {"name": "bash", "state": "latest", "default_release": "misspelt"}}),
@@ -164,8 +170,9 @@ printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos
 dnf -qy install ssl-lib-1 db-1"#;
 
 #[test]
+#[ignore = "needs test hosts"]
 fn dnf_upgrades_the_packages_that_a_pattern_selects() {
-    let Some(hosts) = Hosts::for_test(1, &["dnf", "rpm", "createrepo-c", "zypper"]) else { return };
+    let hosts = Hosts::for_test(1, &["dnf", "rpm", "createrepo-c", "zypper"]);
     hosts.sh(0, RPMS);
     Site::new(&hosts).assert_converges(json!([{"dnf": {"name": ["ssl-*", "db >= 1", "none-*"], "state": "latest", "update_only": true, "disable_gpg_check": true}}]));
     assert_eq!(hosts.sh(0, "rpm -qa | sort"), "db-2-1.noarch\nssl-lib-2-1.noarch\n");

@@ -175,7 +175,10 @@ fn scan_tests(modules: &[Module]) -> Result<(TestedArguments, Scenarios), Failur
             tested_scenarios.insert((module.clone(), scenarios::THROUGH_SYMLINK));
         }
         let declarations = modules.iter().filter(|declared| declared.name == module);
-        let declared: Vec<&String> = declarations.flat_map(|declared| &declared.arguments).map(|argument| &argument.name).collect();
+        let declared: Vec<&String> = declarations
+            .flat_map(|declared| &declared.arguments)
+            .map(|argument| &argument.name)
+            .collect();
         if let Some(name) = names.iter().find(|name| !declared.contains(name)) {
             return Err(format!("tried-in-rust.yaml: `{module}` declares no `{name}`").into());
         }
@@ -329,7 +332,11 @@ mod tests {
         };
         let fresh: Vec<&String> =
             found.iter().filter(|name| !reasons.keys().any(|line| exempts(line, name))).collect();
-        assert_eq!(fresh, Vec::<&String>::new(), "test these, and list them in tried-in-rust.yaml if the test is in Rust");
+        assert_eq!(
+            fresh,
+            Vec::<&String>::new(),
+            "test these, and list them in tried-in-rust.yaml if the test is in Rust"
+        );
         let stale: Vec<&String> =
             reasons.keys().filter(|line| !found.iter().any(|name| exempts(line, name))).collect();
         assert_eq!(stale, Vec::<&String>::new(), "now tested: remove them from untried.yaml");

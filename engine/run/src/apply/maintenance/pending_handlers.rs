@@ -34,8 +34,7 @@ impl Run {
                         continue;
                     }
                 };
-                let root = ledgers.is_root_ledger_unread().then_some("root");
-                for user in ledgers.unread_users.iter().map(String::as_str).chain(root) {
+                for user in &ledgers.unread_users {
                     let summary = format!("cannot read the pending handlers of {user} on {host}");
                     results.push(Err(Box::new(Diagnostic::new(Kind::Failed, summary))));
                 }

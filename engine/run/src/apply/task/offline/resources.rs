@@ -201,11 +201,11 @@ impl DeclarationBuilder<'_> {
                 setting.add_to(&mut declaration);
             }
         }
-        if self.ctx.evaluate_diff(self.scope) == Some(false) {
-            for attribute in &mut declaration.attributes {
-                attribute.is_withheld =
-                    !is_metadata(&attribute.name) && attribute.name != BECOME_USER;
-            }
+        let hides_diff = self.ctx.evaluate_diff(self.scope) == Some(false);
+        let withheld_arguments = modules::registry::traits(self.module).withheld_arguments;
+        for attribute in &mut declaration.attributes {
+            attribute.is_withheld = withheld_arguments.contains(&attribute.name.as_str())
+                || hides_diff && !is_metadata(&attribute.name) && attribute.name != BECOME_USER;
         }
         declaration.attributes.sort_by(|a, b| a.name.cmp(&b.name));
         declaration.error =

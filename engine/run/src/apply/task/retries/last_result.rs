@@ -2,10 +2,8 @@
 //! failure message, which every output format shows.
 
 use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use language::printable::truncated_value;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
 
 /// Entries that the engine adds, that repeat others, or that differ on every host.
 const OMITTED_KEYS: [&str; 16] = [
@@ -35,8 +33,11 @@ const MAX_OUTPUT_LINES: usize = 10;
 /// Omits what `message` already shows.
 pub(super) fn describe(result: &Map, message: &str, redactor: &Redactor) -> String {
     let mut result = result.clone();
-    // The raw body would reveal what is redacted in the parsed one.
-    if result.contains_key("json") {
+    // The raw body would reveal what is redacted in the parsed one. Encoded content explains
+    // nothing, and `slurp` may have read it from a private file.
+    if result.contains_key("json")
+        || result.get("encoding").and_then(Value::as_str) == Some("base64")
+    {
         result.shift_remove("content");
     }
     // Secrets cannot be recognised once they are quoted or truncated.
@@ -71,7 +72,7 @@ fn mark_credentials(name: &str, value: &Value) -> Value {
         return value.clone().into_secret();
     }
     match value {
-        Value::Str(text) if has_private_key(text) => value.clone().into_secret(),
+        Value::Str(text) if private_keys::is_in(text) => value.clone().into_secret(),
         Value::List(items) => Value::list(items.iter().map(|item| mark_credentials("", item))),
         Value::Map(entries) => entries
             .iter()
@@ -80,11 +81,4 @@ fn mark_credentials(name: &str, value: &Value) -> Value {
             .into(),
         _ => value.clone(),
     }
-}
-
-/// Returns true for a PEM private key, also in the Base64 that `slurp` returns.
-fn has_private_key(text: &str) -> bool {
-    let is_key = |text: &str| text.contains("-----BEGIN") && text.contains("PRIVATE KEY");
-    is_key(text)
-        || STANDARD.decode(text).is_ok_and(|bytes| is_key(&String::from_utf8_lossy(&bytes)))
 }
