@@ -56,6 +56,10 @@ fn deprecated_paths_are_not_used() {
         for module in &others {
             let root = if module.file.starts_with(&directory) { "crate" } else { name };
             let mut paths = module.paths.iter().map(|path| &path.segments);
+            // An imported module shadows a crate of the same name.
+            if paths.clone().any(|path| path.last().is_some_and(|last| last == root)) {
+                continue;
+            }
             let used = paths.find(|path| path[0] == root && deprecated.contains(&path[1]));
             assert_eq!(used, None, "{}", module.file.display());
         }

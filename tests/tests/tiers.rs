@@ -15,9 +15,11 @@ pub(crate) fn test_names() -> Vec<String> {
 #[test]
 fn every_pattern_matches_a_test() {
     let names = test_names();
-    let patterns: Vec<&str> = Regex::new(r"\btest\(([\w:]+)\)")
-        .unwrap()
-        .captures_iter(include_str!("../../.config/nextest.toml"))
+    let pattern = Regex::new(r"\btest\(([\w:]+)\)").unwrap();
+    let patterns: Vec<&str> = include_str!("../../.config/nextest.toml")
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .flat_map(|line| pattern.captures_iter(line))
         .map(|found| found.extract::<1>().1[0])
         .collect();
     assert!(!patterns.is_empty());
