@@ -204,6 +204,30 @@ fn owner_only_files_show_only_declared_text() {
 }
 
 #[test]
+fn files_in_an_owner_only_directory_show_only_declared_text() {
+    let project = project(
+        r#"
+    - lineinfile: {path: ./private/app/line, regexp: ^port, line: port=2}
+    - copy: {dest: ./private/app/whole, content: "port=2\n"}
+    - lineinfile: {path: ./public, line: added}
+"#,
+    );
+    for name in ["private/app/line", "private/app/whole"] {
+        write_with_mode(&project, name, 0o644, "password=canary\nport=1\n");
+    }
+    write_with_mode(&project, "public", 0o644, "neighbour\n");
+    for directory in ["private", ""] {
+        std::fs::set_permissions(project.path(directory), PermissionsExt::from_mode(0o700))
+            .unwrap();
+    }
+    let text = plan(&project);
+    assert!(text.contains("+port=2") && text.contains("neighbour"), "{text}");
+    without_canary(project.run(0, "apply plan.json"));
+    without_canary(project.run(0, "undo -i hosts --out undo.json"));
+    without_canary(project.lines("undo.json").join("\n"));
+}
+
+#[test]
 fn partly_known_content_is_applied_as_reviewed() {
     let project = project(
         r#"

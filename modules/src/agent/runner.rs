@@ -140,7 +140,9 @@ pub(super) fn process_messages(
                     started_at: Instant::now(),
                 }));
                 let (queue_position, live) = (request.turn, request.live);
-                if let Some(directory) = &request.folder {
+                if let Some(directory) = &request.folder
+                    && !host::ledger::is_query(&request)
+                {
                     // Another user may not have access to the directory, and then stays in the
                     // current one.
                     let _ = std::env::set_current_dir(directory);

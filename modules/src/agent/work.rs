@@ -117,6 +117,9 @@ pub(super) fn handle_request(
         TextSource::Arguments(request.args.clone())
     };
     host.set_text_source(text_source, records.secrets.hides_diff());
+    if let Some(directory) = &request.folder {
+        host.set_project_directory(directory);
+    }
     let mut response = if ledger::is_query(&request) {
         records.ledger.handle_query(
             host,

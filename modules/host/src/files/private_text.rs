@@ -1,5 +1,6 @@
 //! Withholds the text of private files from changes, unless the task itself declares that text. A
-//! file is private if only its owner can read it, or if a task with `diff: false` has written it.
+//! file is private if only its owner can read or reach it, or if a task with `diff: false` has
+//! written it.
 
 use crate::Host;
 use crate::files::content::desired::is_displayed_digest;
@@ -7,9 +8,11 @@ use protocol::change::{Change, Field};
 use protocol::value::{Map, Value};
 use protocol::withheld::{NOT_SHOWN, withhold_content, withhold_field};
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const GROUP_OR_OTHERS_READ: u32 = 0o044;
+const GROUP_OR_OTHERS_SEARCH: u32 = 0o011;
+const STICKY: u32 = 0o1000;
 
 /// Where the text that a request writes comes from.
 #[doc(hidden)]
@@ -30,6 +33,9 @@ struct Disclosure {
     hides_diff: bool,
 }
 
+/// The project's directory, if this host is the controller.
+struct ProjectDirectory(PathBuf);
+
 pub(crate) fn is_owner_only(mode: u32) -> bool {
     mode & GROUP_OR_OTHERS_READ == 0
 }
@@ -41,6 +47,12 @@ impl Host {
         self.memory.agent.set(Disclosure { source, hides_diff });
     }
 
+    /// Records that this host is the controller, with the project in `directory`.
+    #[doc(hidden)]
+    pub fn set_project_directory(&mut self, directory: &Path) {
+        self.memory.agent.set(ProjectDirectory(directory.to_owned()));
+    }
+
     /// Returns true if the current changes belong to a task with `diff: false`.
     pub(crate) fn hides_diff(&self) -> bool {
         self.memory.agent.get::<Disclosure>().is_some_and(|disclosure| disclosure.hides_diff)
@@ -50,7 +62,33 @@ impl Host {
     pub(crate) fn is_private_file(&mut self, path: &Path) -> bool {
         let Ok(resolved) = self.files().resolve_symlinks(path) else { return true };
         let Ok(stat) = self.files().stat_resolved(&resolved) else { return true };
-        stat.is_some_and(|stat| is_owner_only(stat.mode)) || self.has_hidden_diff(&resolved)
+        stat.is_some_and(|stat| is_owner_only(stat.mode)) || self.is_private_path(&resolved)
+    }
+
+    /// Returns true if a file at this path is private whatever its own mode.
+    pub(crate) fn is_private_path(&mut self, resolved: &Path) -> bool {
+        self.has_hidden_diff(resolved) || self.is_in_private_directory(resolved)
+    }
+
+    /// Returns true if only its owner can enter one of the directories above a path.
+    ///
+    /// That mode says nothing about a directory directly in `/tmp`, where it is the default, or
+    /// about one that contains the project, whose files reports quote anyway.
+    fn is_in_private_directory(&mut self, resolved: &Path) -> bool {
+        let project = self.memory.agent.get::<ProjectDirectory>().map(|project| project.0.clone());
+        let contains_project =
+            |directory| project.as_ref().is_some_and(|project| project.starts_with(directory));
+        let mut is_child_private = false;
+        for directory in resolved.ancestors().skip(1) {
+            let Ok(stat) = self.files().stat_resolved(directory) else { return true };
+            let Some(stat) = stat else { continue };
+            if is_child_private && stat.mode & STICKY == 0 {
+                return true;
+            }
+            is_child_private =
+                stat.mode & GROUP_OR_OTHERS_SEARCH == 0 && !contains_project(directory);
+        }
+        false
     }
 
     /// Withholds the content that a change to a file or crontab must not show.

@@ -127,7 +127,7 @@ impl Files<'_> {
             change = change.field("content", shown_before, after);
             let is_private = is_owner_only(attributes.mode)
                 || old.is_some_and(|stat| {
-                    is_owner_only(stat.mode) || self.host.has_hidden_diff(&resolved)
+                    is_owner_only(stat.mode) || self.host.is_private_path(&resolved)
                 });
             self.host.withhold_private_text(&mut change, is_private && !has_only_hash);
             if edited_lines.is_some() {

@@ -13,7 +13,7 @@ use remote::PendingResponse;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
-use transport::{Become, Connection};
+use transport::{Become, Connection, ConnectionKind};
 
 /// A connection and the user to become. Each user has a separate ledger.
 pub(crate) type Login = (Connection, Option<Become>);
@@ -136,10 +136,12 @@ impl Run {
         query: &Query,
     ) -> Result<T> {
         let _permit = self.limits.forks.acquire().await;
-        let response = self
-            .remotes
-            .run(connection, user.as_ref(), query.request(self.new_request_id(), self.live))
-            .await?;
+        let mut request = query.request(self.new_request_id(), self.live);
+        if matches!(connection.kind, ConnectionKind::Local) {
+            // The directories above the project do not make a file private.
+            request.folder = std::env::current_dir().ok();
+        }
+        let response = self.remotes.run(connection, user.as_ref(), request).await?;
         parse_answer(&connection.host, &response)
     }
 

@@ -219,7 +219,7 @@ impl<'a> Restorer<'a> {
             ..DesiredPath::default()
         };
         if matches!(desired.mode, Some(Mode::Bits(mode)) if !is_owner_only(mode))
-            && !self.host.has_hidden_diff(path)
+            && !self.host.is_private_path(path)
         {
             // The restored text was not private, even if the current text is.
             self.host.set_text_source(TextSource::Task, history.hides_diff);
