@@ -2,6 +2,7 @@
 # The only program that the benchmark's guest starts: it configures the network and a login, and runs sshd.
 # The guest does the same work for every contender, and boots much faster than with systemd and cloud-init.
 export PATH=/usr/sbin:/usr/bin:/usr/lib/klibc/bin
+mount -o remount,rw /
 modprobe -a virtio_net vfat nls_cp437 nls_ascii
 ip link set lo up
 ipconfig -c dhcp eth0

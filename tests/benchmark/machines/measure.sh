@@ -72,8 +72,8 @@ Vagrant.configure("2") do |config|
     machine.cpu_mode = "custom"
     machine.cpu_model = ENV.fetch("CPU_MODEL", "qemu64")
     machine.memory = $memory_mib
-    machine.graphics_type = "none"
-    machine.video_type = "none"
+    # GRUB needs a display adapter, which Vagrant leaves out if there are no graphics.
+    machine.video_type = "vga"
   end
 end
 RUBY
