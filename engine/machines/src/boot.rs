@@ -1,10 +1,11 @@
 //! Starts a machine's QEMU process, and waits until the machine accepts a login.
 
+use crate::accelerator::{Accelerator, emulation_warning};
 use crate::error::{io_error, log_tail};
 use crate::progress::Progress;
-use crate::qemu::{self, Accelerator, CONSOLE_LOG, Qemu};
+use crate::qemu::{CONSOLE_LOG, Qemu};
 use crate::state::Instance;
-use crate::{disks, interrupt, process, resources, ssh};
+use crate::{disks, interrupt, network, process, resources, seed, ssh};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::json;
 use std::fs::File;
@@ -17,13 +18,29 @@ const ACCELERATED_BOOT_TIMEOUT: Duration = Duration::from_secs(300);
 const EMULATED_BOOT_TIMEOUT: Duration = Duration::from_secs(1200);
 const EMULATION_HINT: &str = "to use emulation, set `ENGINE_ACCELERATOR=tcg`";
 const CONSOLE_LINES: usize = 25;
+const SLOW_CONNECT_TIMEOUT: &str = "ConnectTimeout=15";
+const CLOUD_INIT_WAIT: &str = "sudo -n cloud-init status --wait --long";
+const CLOUD_INIT_LINES: usize = 15;
+/// The exit code of `cloud-init status` after a boot with only warnings.
+const CLOUD_INIT_WARNINGS: i32 = 2;
+const SSH_FAILED: i32 = 255;
 
 /// Starts a stopped machine. If an accelerator that the user did not choose fails, `qemu` falls back
-/// to emulation.
-pub(crate) fn start(instance: &mut Instance, qemu: &mut Qemu, progress: &Progress) -> Result<()> {
+/// to emulation. SSH avoids the `reserved_ports`, unless the machine declares its port.
+pub(crate) fn start(
+    instance: &mut Instance,
+    qemu: &mut Qemu,
+    reserved_ports: &[u16],
+    progress: &Progress,
+) -> Result<()> {
     let spec = instance.record.spec.clone();
     disks::grow(&instance.directory, &spec.disk_bytes)?;
-    let port = resources::choose_ssh_port(instance.name(), spec.ssh_port, instance.record.port)?;
+    seed::write_image(&instance.directory)?;
+    network::remove_legacy_socket(&instance.directory)?;
+    let port = match spec.ssh_port {
+        Some(port) => port,
+        None => resources::choose_ssh_port(instance.name(), instance.record.port, reserved_ports)?,
+    };
     instance.record.port = Some(port);
     instance.record.ready = false;
     instance.record.connected = false;
@@ -37,7 +54,7 @@ pub(crate) fn start(instance: &mut Instance, qemu: &mut Qemu, progress: &Progres
     if qemu.accelerator != Accelerator::Tcg && !qemu.is_forced {
         let emulator = Qemu { accelerator: Accelerator::Tcg, ..qemu.clone() };
         if launch(&emulator).is_ok() {
-            let mut warning = qemu::emulation_warning(spec.arch);
+            let mut warning = emulation_warning(spec.arch);
             warning.notes.append(&mut error.notes);
             progress.warn(&warning);
             *qemu = emulator;
@@ -48,7 +65,7 @@ pub(crate) fn start(instance: &mut Instance, qemu: &mut Qemu, progress: &Progres
 }
 
 /// Waits until a login succeeds with the pre-generated keys. cloud-init has then configured the
-/// user and the network.
+/// user and the network. If the machine declares `cloud_init`, also waits until that is applied.
 pub(crate) fn wait_for_login(
     instance: &Instance,
     accelerator: Accelerator,
@@ -57,20 +74,36 @@ pub(crate) fn wait_for_login(
     // QEMU accepts a connection even while the guest has no network, and then retries only rarely.
     // Short attempts notice the guest sooner, but an emulated SSH server is slow to respond.
     let (default_timeout, connect_timeout) = match accelerator {
-        Accelerator::Tcg => (EMULATED_BOOT_TIMEOUT, "ConnectTimeout=15"),
-        Accelerator::Kvm | Accelerator::Hvf => (ACCELERATED_BOOT_TIMEOUT, "ConnectTimeout=3"),
+        Accelerator::Tcg => (EMULATED_BOOT_TIMEOUT, SLOW_CONNECT_TIMEOUT),
+        Accelerator::Kvm | Accelerator::Hvf { .. } => {
+            (ACCELERATED_BOOT_TIMEOUT, "ConnectTimeout=3")
+        }
     };
     let timeout = timeout.unwrap_or(default_timeout);
     let deadline = Instant::now() + timeout;
     let log = |file: &str, lines: usize| log_tail(&instance.directory.join(file), lines);
+    let mut has_logged_in = false;
     let failure = loop {
-        if try_login(instance, connect_timeout, deadline)? {
-            return Ok(());
-        }
-        interrupt::check()?;
         let failure = |why: &str| {
             Diagnostic::new(Kind::Unreachable, format!("machine `{}` {why}", instance.name()))
         };
+        if run_remote(instance, "true", connect_timeout, deadline)? == Some(0) {
+            if instance.record.spec.cloud_init.is_none() {
+                return Ok(());
+            }
+            has_logged_in = true;
+            match run_remote(instance, CLOUD_INIT_WAIT, SLOW_CONNECT_TIMEOUT, deadline)? {
+                Some(0 | CLOUD_INIT_WARNINGS) => return Ok(()),
+                // The cloud-config may reboot the machine.
+                None | Some(SSH_FAILED) => {}
+                Some(_) => {
+                    break failure("could not apply its `cloud_init`")
+                        .note(log(LOGIN_LOG, CLOUD_INIT_LINES))
+                        .hint("only the first boot applies it; to try again, run `engine machines reset`");
+                }
+            }
+        }
+        interrupt::check()?;
         if !instance.is_running()? {
             let mut error = failure("stopped while booting")
                 .note(format!("QEMU's log: {}", log(process::LOG_FILE, 5)));
@@ -91,6 +124,11 @@ pub(crate) fn wait_for_login(
             }
             _ => {}
         }
+        if Instant::now() > deadline && has_logged_in {
+            let seconds = timeout.as_secs();
+            break failure(&format!("did not apply its `cloud_init` within {seconds} seconds"))
+                .hint("raise `boot_timeout`");
+        }
         if Instant::now() > deadline {
             break failure(&format!("did not accept a login within {} seconds", timeout.as_secs()))
                 .note(format!("ssh: {}", log(LOGIN_LOG, 1)))
@@ -105,22 +143,28 @@ pub(crate) fn wait_for_login(
     ))
 }
 
-/// Makes one SSH login attempt and returns true if it succeeds. Kills `ssh` at the deadline or
-/// after an interrupt.
-fn try_login(instance: &Instance, connect_timeout: &str, deadline: Instant) -> Result<bool> {
-    let log = instance.directory.join(LOGIN_LOG);
+/// Logs in once to run `remote_command`, and returns the exit code of `ssh`. Kills `ssh` and returns
+/// `None` at the deadline or after an interrupt.
+fn run_remote(
+    instance: &Instance,
+    remote_command: &str,
+    connect_timeout: &str,
+    deadline: Instant,
+) -> Result<Option<i32>> {
+    let path = instance.directory.join(LOGIN_LOG);
+    let log = File::create(&path).map_err(io_error("create", &path))?;
     let mut command = instance.ssh_command(&["BatchMode=yes", connect_timeout]);
-    command.arg("true").stdin(Stdio::null()).stdout(Stdio::null());
-    command.stderr(File::create(&log).map_err(io_error("create", &log))?);
-    let mut attempt = || -> std::io::Result<bool> {
+    command.arg(remote_command).stdin(Stdio::null());
+    command.stdout(log.try_clone().map_err(io_error("open", &path))?).stderr(log);
+    let mut attempt = || -> std::io::Result<Option<i32>> {
         let mut child = command.spawn()?;
         loop {
             if let Some(status) = child.try_wait()? {
-                return Ok(status.success());
+                return Ok(status.code());
             }
             if Instant::now() > deadline || interrupt::check().is_err() {
                 child.kill()?;
-                return child.wait().map(|_| false);
+                return child.wait().map(|_| None);
             }
             std::thread::sleep(process::POLL_INTERVAL);
         }

@@ -1,10 +1,12 @@
 //! Reads and validates an inventory file with `plugin: machines`.
 
 use crate::addresses::{self, Network};
+use crate::cloud_init::CloudConfig;
 use crate::error::io_error;
+use crate::host_names::HostNames;
 use crate::images::{self, Checksum, Image, Location};
 use crate::presets;
-use crate::spec::{Arch, GIB, MIB, Spec, parse_size};
+use crate::spec::{Arch, Forward, GIB, MIB, Spec, parse_size};
 use crate::state::Store;
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::{Data, Node};
@@ -15,9 +17,20 @@ use std::time::Duration;
 
 const FILE_KEYS: [&str; 4] = ["plugin", "network", "defaults", "machines"];
 /// The keys that `defaults` and each entry of `machines` accept.
-const SHARED_KEYS: [&str; 9] =
-    ["image", "arch", "cpus", "memory", "disk", "extra_disks", "boot_timeout", "groups", "vars"];
-const ENTRY_KEYS: [&str; 4] = ["name", "count", "private_ip", "ssh_port"];
+const SHARED_KEYS: [&str; 11] = [
+    "image",
+    "arch",
+    "cpus",
+    "memory",
+    "disk",
+    "extra_disks",
+    "boot_timeout",
+    "cloud_init",
+    "qemu_options",
+    "groups",
+    "vars",
+];
+const ENTRY_KEYS: [&str; 5] = ["name", "count", "private_ip", "ssh_port", "ports"];
 
 const DEFAULT_MEMORY_BYTES: u64 = GIB;
 const MIN_MEMORY_BYTES: u64 = 128 * MIB;
@@ -48,6 +61,7 @@ pub struct Machine {
     pub vars: Vec<(String, Node)>,
     pub(crate) spec: Spec,
     pub(crate) image: Image,
+    pub(crate) cloud_config: CloudConfig,
     pub(crate) boot_timeout: Option<Duration>,
 }
 
@@ -55,6 +69,11 @@ impl Machine {
     /// Returns its address on the private network.
     pub fn private_ip(&self) -> Ipv4Addr {
         self.spec.private_ip
+    }
+
+    /// Returns its architecture, as `uname -m` prints it.
+    pub fn arch(&self) -> &'static str {
+        self.spec.arch.name()
     }
 }
 
@@ -109,6 +128,10 @@ impl Cluster {
             .map_err(|why| invalid_error(entries, why))?;
         Ok(Cluster { machines, store, inventory })
     }
+
+    pub(crate) fn host_names(&self) -> HostNames {
+        self.machines.iter().map(|machine| (machine.name.clone(), machine.private_ip())).collect()
+    }
 }
 
 /// Describes why two machines cannot both exist.
@@ -123,7 +146,10 @@ fn conflict(first: &Machine, second: &Machine) -> Option<String> {
     } else if !first.private_ip().is_unspecified() && first.private_ip() == second.private_ip() {
         Some(same_setting_message("private_ip"))
     } else {
-        None
+        let is_shared = |port: &u16| second.spec.host_ports().any(|other| other == *port);
+        first.spec.host_ports().find(is_shared).map(|port| {
+            format!("machines `{}` and `{}` both use port {port}", first.name, second.name)
+        })
     }
 }
 
@@ -144,15 +170,7 @@ impl<'a> Entry<'a> {
     }
 
     fn number(&self, key: &str, range: RangeInclusive<u16>) -> Result<Option<u16>> {
-        let Some(node) = self.get(key) else { return Ok(None) };
-        if let Data::Int(number) = node.data()
-            && let Ok(number) = u16::try_from(*number)
-            && range.contains(&number)
-        {
-            return Ok(Some(number));
-        }
-        let (min, max) = (range.start(), range.end());
-        Err(invalid_error(node, format!("`{key}` must be a whole number from {min} to {max}")))
+        self.get(key).map(|node| expect_number(node, key, range)).transpose()
     }
 
     /// Expands the entry. A machine without a declared `private_ip` gets the unspecified address.
@@ -181,6 +199,11 @@ impl<'a> Entry<'a> {
                 machine.spec.ssh_port = Some(port.ok_or_else(|| {
                     invalid_error(self.node, "`ssh_port` is too high for this `count`")
                 })?);
+            }
+            for forward in &mut machine.spec.ports {
+                forward.host = forward.host.checked_add(index).ok_or_else(|| {
+                    invalid_error(self.node, "a port in `ports` is too high for this `count`")
+                })?;
             }
             if let Some(first_ip) = first_ip {
                 let ip = Ipv4Addr::from(u32::from(first_ip).saturating_add(index.into()));
@@ -240,6 +263,8 @@ impl<'a> Entry<'a> {
                 pairs.iter().map(|(key, value)| (key.raw_value().to_string(), value.clone())),
             );
         }
+        let cloud_config =
+            self.get("cloud_init").map(CloudConfig::read).transpose()?.unwrap_or_default();
         let spec = Spec {
             image: image_name,
             arch,
@@ -248,11 +273,18 @@ impl<'a> Entry<'a> {
             disk_bytes,
             private_ip: Ipv4Addr::UNSPECIFIED,
             ssh_port: self.number("ssh_port", 1..=u16::MAX)?,
+            ports: self.get("ports").map_or(Ok(Vec::new()), expect_ports)?,
+            qemu_options: self.get("qemu_options").map_or(Ok(Vec::new()), expect_qemu_options)?,
+            cloud_init: cloud_config.digest(),
         };
+        let mut seen = std::collections::HashSet::new();
+        if let Some(port) = spec.host_ports().find(|port| !seen.insert(*port)) {
+            return Err(invalid_error(self.node, format!("`{name}` uses port {port} twice")));
+        }
         let boot_timeout = self
             .number("boot_timeout", 1..=u16::MAX)?
             .map(|seconds| Duration::from_secs(seconds.into()));
-        Ok(Machine { name: name.to_owned(), groups, vars, spec, image, boot_timeout })
+        Ok(Machine { name: name.to_owned(), groups, vars, spec, image, cloud_config, boot_timeout })
     }
 }
 
@@ -320,7 +352,7 @@ fn is_url(text: &str) -> bool {
     text.starts_with("https://") || text.starts_with("http://")
 }
 
-fn invalid_error(node: &Node, summary: impl Into<String>) -> Box<Diagnostic> {
+pub(crate) fn invalid_error(node: &Node, summary: impl Into<String>) -> Box<Diagnostic> {
     Box::new(Diagnostic::input(summary).at(node.place()))
 }
 
@@ -353,6 +385,44 @@ fn expect_string<'a>(node: &'a Node, key: &str) -> Result<&'a str> {
 
 fn expect_list<'a>(node: &'a Node, key: &str) -> Result<&'a [Node]> {
     node.as_list().ok_or_else(|| invalid_error(node, format!("`{key}` must be a list")))
+}
+
+fn expect_number(node: &Node, key: &str, range: RangeInclusive<u16>) -> Result<u16> {
+    if let Data::Int(number) = node.data()
+        && let Ok(number) = u16::try_from(*number)
+        && range.contains(&number)
+    {
+        return Ok(number);
+    }
+    let (min, max) = (range.start(), range.end());
+    Err(invalid_error(node, format!("`{key}` must be a whole number from {min} to {max}")))
+}
+
+/// Reads `ports`. There is no `HOST:GUEST` form, because YAML reads `2222:22` as a number.
+fn expect_ports(node: &Node) -> Result<Vec<Forward>> {
+    let mut ports = Vec::new();
+    for item in expect_list(node, "ports")? {
+        if item.as_map().is_some() {
+            check_keys(item, "a port", &["guest", "host"])?;
+        }
+        let guest = item.get("guest").ok_or_else(|| {
+            invalid_error(item, "a port needs the form `{guest: 80, host: 8080}`")
+        })?;
+        let guest = expect_number(guest, "guest", 1..=u16::MAX)?;
+        let host =
+            item.get("host").map_or(Ok(guest), |host| expect_number(host, "host", 1..=u16::MAX))?;
+        ports.push(Forward { host, guest });
+    }
+    ports.sort();
+    Ok(ports)
+}
+
+fn expect_qemu_options(node: &Node) -> Result<Vec<String>> {
+    let word = |item: &Node| match item.data() {
+        Data::Int(number) => Ok(number.to_string()),
+        _ => expect_string(item, "qemu_options").map(str::to_owned),
+    };
+    expect_list(node, "qemu_options")?.iter().map(word).collect()
 }
 
 fn expect_size(node: &Node) -> Result<u64> {

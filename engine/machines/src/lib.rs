@@ -9,12 +9,16 @@
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod accelerator;
 mod addresses;
 mod boot;
+mod cloud_init;
 mod declaration;
 mod disks;
 mod download;
 mod error;
+mod fat;
+mod host_names;
 mod images;
 mod interrupt;
 mod lifecycle;

@@ -1,15 +1,16 @@
 //! Applies plans and stops machines.
 
+use crate::accelerator::{Accelerator, emulation_warning};
 use crate::declaration::{Cluster, Machine};
 use crate::error::system_error;
 use crate::images::{Cache, Image};
 use crate::interrupt::{self, Interrupts};
 use crate::plan::{Action, Plan, Selection};
 use crate::progress::Progress;
-use crate::qemu::{self, Accelerator, Qemu};
+use crate::qemu::Qemu;
 use crate::spec::{Arch, GIB};
 use crate::state::{Instance, Lock, RECORD_VERSION, Record, Store};
-use crate::{boot, disks, network, process, resources, seed, ssh};
+use crate::{boot, disks, host_names, network, process, resources, seed, ssh};
 use language::diagnostic::{Diagnostic, Result};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -90,16 +91,11 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     /// Checks the prerequisites, removes or shuts down machines as planned, then boots the planned
-    /// machines and waits until they accept logins.
+    /// machines, waits until they accept logins, and updates the host names.
     fn execute(&mut self) -> Result<(), Vec<Diagnostic>> {
         let plan = self.plan;
-        let declared = plan.cluster().into_iter().flat_map(|cluster| &cluster.machines);
-        let to_boot: Vec<(Action, &'a Machine)> = declared
-            .filter_map(|machine| {
-                let change = plan.changes.iter().find(|change| change.name == machine.name)?;
-                Some((change.action, machine))
-            })
-            .collect();
+        let to_boot: Vec<(Action, &'a Machine)> =
+            plan.declared_changes().filter(|(action, _)| action.boots()).collect();
         // Check everything that can be checked before a machine is stopped or deleted.
         self.check_resources(&to_boot)?;
         self.prepare(&to_boot)?;
@@ -109,7 +105,13 @@ impl<'a> Run<'a> {
             interrupt::check()?;
             self.start(action, machine, cluster)?;
         }
-        self.wait()
+        self.wait()?;
+        let names = cluster.host_names();
+        for (_, machine) in plan.declared_changes() {
+            interrupt::check()?;
+            host_names::update(&mut self.instance(&machine.name)?, &names)?;
+        }
+        Ok(())
     }
 
     /// Fails unless there are enough memory, disk space and ports for the machines to boot. Memory
@@ -117,16 +119,18 @@ impl<'a> Run<'a> {
     fn check_resources(&self, to_boot: &[(Action, &Machine)]) -> Result<()> {
         let (mut freed_bytes, mut freed_ports) = (0, Vec::new());
         for instance in self.plan.store.instances()? {
-            if self.planned_action(&instance).is_some() && instance.is_running()? {
+            let action = self.planned_action(&instance);
+            if action.is_some_and(|action| action != Action::Update) && instance.is_running()? {
                 freed_bytes += instance.record.spec.memory_bytes;
                 freed_ports.extend(instance.record.port);
+                freed_ports.extend(instance.record.spec.host_ports());
             }
         }
         let memory_bytes: u64 = to_boot.iter().map(|(_, machine)| machine.spec.memory_bytes).sum();
         resources::check_memory(memory_bytes.saturating_sub(freed_bytes))?;
         for (_, machine) in to_boot {
-            if let Some(port) = machine.spec.ssh_port.filter(|port| !freed_ports.contains(port)) {
-                resources::choose_ssh_port(&machine.name, Some(port), None)?;
+            for port in machine.spec.host_ports().filter(|port| !freed_ports.contains(port)) {
+                resources::check_port(&machine.name, port)?;
             }
         }
         let new_count =
@@ -143,7 +147,7 @@ impl<'a> Run<'a> {
             if let Entry::Vacant(entry) = self.emulators.entry(machine.spec.arch) {
                 let emulator = entry.insert(Qemu::find(machine.spec.arch)?);
                 if emulator.accelerator == Accelerator::Tcg && !emulator.is_forced {
-                    self.progress.warn(&qemu::emulation_warning(machine.spec.arch));
+                    self.progress.warn(&emulation_warning(machine.spec.arch));
                 }
             }
         }
@@ -206,7 +210,7 @@ impl<'a> Run<'a> {
         self.progress.set_status(&format!("starting {}", machine.name));
         let mut instance = if action.creates_disks() {
             let image = self.image(&machine.image)?;
-            create(&self.lock, machine, &cluster.inventory, &image)?
+            create(&self.lock, machine, cluster, &image)?
         } else {
             self.instance(&machine.name)?
         };
@@ -217,7 +221,9 @@ impl<'a> Run<'a> {
         };
         if action != Action::Reconnect {
             instance.record.spec = machine.spec.clone();
-            boot::start(&mut instance, emulator, &self.progress)?;
+            let reserved_ports: Vec<u16> =
+                cluster.machines.iter().flat_map(|other| other.spec.host_ports()).collect();
+            boot::start(&mut instance, emulator, &reserved_ports, &self.progress)?;
             self.progress.println(&format!("{}: booting", machine.name));
         }
         network::connect_all(self.plan.store, &emulator.program)
@@ -295,19 +301,21 @@ impl<'a> Run<'a> {
 }
 
 /// Creates a machine's keys, seed and root disk.
-fn create(lock: &Lock, machine: &Machine, inventory: &Path, image: &Path) -> Result<Instance> {
+fn create(lock: &Lock, machine: &Machine, cluster: &Cluster, image: &Path) -> Result<Instance> {
+    let names = cluster.host_names();
     let record = Record {
         version: RECORD_VERSION,
         name: machine.name.clone(),
-        inventory: inventory.to_string_lossy().into_owned(),
+        inventory: cluster.inventory.to_string_lossy().into_owned(),
         spec: machine.spec.clone(),
         port: None,
         ready: false,
         connected: false,
+        host_names: Some(names.clone()),
     };
     lock.create(record, |directory| {
         let keys = ssh::generate_keys(directory, &machine.name)?;
-        seed::write(directory, &machine.name, machine.private_ip(), &keys)?;
+        seed::write(directory, machine, &names, &keys)?;
         disks::create_root(directory, image)
     })
 }

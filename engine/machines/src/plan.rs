@@ -1,6 +1,7 @@
 //! Compares declared machines with existing ones. Planning changes nothing and does not need QEMU.
 
 use crate::declaration::{Cluster, Machine};
+use crate::host_names::{self, HostNames};
 use crate::process;
 use crate::spec::Spec;
 use crate::state::{Instance, Store};
@@ -36,6 +37,8 @@ pub(crate) enum Action {
     Restart,
     /// Completes the start of a running machine, after `engine` or the network's hub was killed.
     Reconnect,
+    /// Gives a running machine the current names of the other machines.
+    Update,
     Replace,
     Remove,
 }
@@ -47,9 +50,15 @@ impl Action {
             Action::Start => "start",
             Action::Restart => "restart",
             Action::Reconnect => "reconnect",
+            Action::Update => "update",
             Action::Replace => "replace",
             Action::Remove => "remove",
         }
+    }
+
+    /// Returns true if the action ends with waiting for a login.
+    pub(crate) fn boots(self) -> bool {
+        !matches!(self, Action::Update | Action::Remove)
     }
 
     pub(crate) fn deletes_disks(self) -> bool {
@@ -67,6 +76,8 @@ pub(crate) struct Change {
     pub(crate) name: String,
     pub(crate) before: Option<Spec>,
     pub(crate) after: Option<Spec>,
+    /// The old and new host names of a machine that is kept, if they differ.
+    pub(crate) host_names: Option<(HostNames, HostNames)>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -134,14 +145,25 @@ impl<'a> Plan<'a> {
         let instances = self.store.instances()?;
         let declared =
             self.cluster().map(|cluster| cluster.machines.as_slice()).unwrap_or_default();
+        let names = self.cluster().map(Cluster::host_names).unwrap_or_default();
         let mut changes = Vec::new();
         for machine in declared.iter().filter(|machine| self.selection.contains(&machine.name)) {
             let instance = instances.iter().find(|instance| instance.name() == machine.name);
-            changes.extend(self.required_action(machine, instance)?.map(|action| Change {
-                action,
-                name: machine.name.clone(),
-                before: instance.map(|instance| instance.record.spec.clone()),
-                after: Some(machine.spec.clone()),
+            let old_names = instance.map(|instance| &instance.record.host_names);
+            // A machine of a release without host names gets them when it next starts.
+            let is_outdated = matches!(old_names, Some(Some(old)) if *old != names);
+            let action =
+                self.required_action(machine, instance)?.or(is_outdated.then_some(Action::Update));
+            changes.extend(action.map(|action| {
+                Change {
+                    action,
+                    name: machine.name.clone(),
+                    before: instance.map(|instance| instance.record.spec.clone()),
+                    after: Some(machine.spec.clone()),
+                    host_names: old_names
+                        .map(|old| (old.clone().unwrap_or_default(), names.clone()))
+                        .filter(|(old, new)| old != new && !action.creates_disks()),
+                }
             }));
         }
         for instance in &instances {
@@ -154,6 +176,7 @@ impl<'a> Plan<'a> {
                     name: name.to_owned(),
                     before,
                     after: None,
+                    host_names: None,
                 });
             }
         }
@@ -197,7 +220,20 @@ impl<'a> Plan<'a> {
 
     /// Returns true if the plan boots a machine, whose configuration cannot be planned before that.
     pub fn boots_machines(&self) -> bool {
-        self.changes.iter().any(|change| change.action != Action::Remove)
+        self.changes.iter().any(|change| change.action.boots())
+    }
+
+    /// Returns the declared machines that the plan boots.
+    pub fn booted_machines(&self) -> impl Iterator<Item = &'a Machine> {
+        self.declared_changes().filter(|(action, _)| action.boots()).map(|(_, machine)| machine)
+    }
+
+    /// Returns the declared machines that the plan changes, with their actions.
+    pub(crate) fn declared_changes(&self) -> impl Iterator<Item = (Action, &'a Machine)> {
+        self.cluster().into_iter().flat_map(|cluster| &cluster.machines).filter_map(|machine| {
+            let change = self.changes.iter().find(|change| change.name == machine.name)?;
+            Some((change.action, machine))
+        })
     }
 
     /// Plans to remove the machines that this plan has created so far.
@@ -223,6 +259,7 @@ impl<'a> Plan<'a> {
             Action::Start,
             Action::Restart,
             Action::Reconnect,
+            Action::Update,
             Action::Replace,
             Action::Remove,
         ];
@@ -242,7 +279,7 @@ impl Change {
         let title = format!("{} machine {}", self.action.verb(), self.name);
         let mut text = match self.action {
             Action::Create => paint.green(&format!("+ {title}")),
-            Action::Start | Action::Restart | Action::Reconnect => {
+            Action::Start | Action::Restart | Action::Reconnect | Action::Update => {
                 paint.yellow(&format!("~ {title}"))
             }
             Action::Replace => {
@@ -260,15 +297,35 @@ impl Change {
                 // The image and architecture get their own line, because a URL can be long.
                 let (image, hardware) = fields.split_at(2);
                 text += &format!("\n    {}\n    {}", image.join(", "), hardware.join(", "));
+                for (name, value) in after.optional_fields() {
+                    if !value.is_empty() {
+                        text += &format!("\n    {name}: {value}");
+                    }
+                }
             }
             (Some(before), Some(after)) => {
-                for ((name, old), (_, new)) in before.fields().into_iter().zip(after.fields()) {
+                let fields = |spec: &Spec| {
+                    let mut fields = [&spec.fields()[..], &spec.optional_fields()[..]].concat();
+                    for (_, value) in fields.iter_mut().filter(|(_, value)| value.is_empty()) {
+                        value.push_str("none");
+                    }
+                    fields
+                };
+                for ((name, old), (_, new)) in fields(before).into_iter().zip(fields(after)) {
                     if old != new {
                         text += &format!("\n    {name}: {old} -> {new}");
                     }
                 }
+                // The content may be secret.
+                if before.cloud_init != after.cloud_init {
+                    text += "\n    cloud_init: changed";
+                }
             }
             (_, None) => {}
+        }
+        if let Some((old, new)) = &self.host_names {
+            let change = host_names::describe_change(old, new);
+            text += &format!("\n    {}: {change}", host_names::FILE);
         }
         text + "\n"
     }

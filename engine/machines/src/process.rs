@@ -4,10 +4,13 @@
 //! shows whether it is running, even after a reboot. No process ID is stored or signalled.
 
 use crate::error::{io_error, log_tail, system_error};
-use language::diagnostic::Result;
+use language::diagnostic::{Diagnostic, Result};
+use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags};
 use serde_json::{Value, json};
 use std::fs::{File, TryLockError};
-use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, IoSlice, Write};
+use std::mem::MaybeUninit;
+use std::os::fd::BorrowedFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -69,7 +72,7 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
     // From here on, only QEMU holds the lock.
     drop(command);
     let deadline = Instant::now() + LAUNCH_TIMEOUT;
-    while request(directory, "query-status", &json!({})).is_err() {
+    while request(directory, "query-status", &json!({}), None).is_err() {
         if Instant::now() > deadline {
             child.kill().map_err(io_error("stop", program))?;
         }
@@ -84,10 +87,20 @@ pub(crate) fn launch(program: &Path, arguments: &[String], directory: &Path) -> 
 
 /// Executes a QMP command in the process that runs in `directory`, and returns its result.
 pub(crate) fn execute(directory: &Path, command: &str, arguments: &Value) -> Result<Value> {
-    request(directory, command, arguments).map_err(|error| {
+    request(directory, command, arguments, None).map_err(command_error(directory, command))
+}
+
+/// Passes a file descriptor to the process in `directory`. Later commands refer to it by `name`.
+pub(crate) fn send_descriptor(directory: &Path, name: &str, fd: BorrowedFd<'_>) -> Result<()> {
+    let response = request(directory, "getfd", &json!({"fdname": name}), Some(fd));
+    response.map(drop).map_err(command_error(directory, "getfd"))
+}
+
+fn command_error(directory: &Path, command: &str) -> impl FnOnce(io::Error) -> Box<Diagnostic> {
+    move |error| {
         let summary = format!("QEMU in `{}` did not execute `{command}`", directory.display());
         Box::new(system_error(summary).note(error.to_string()))
-    })
+    }
 }
 
 /// Ends the process in `directory` at once, if there is one. For a guest, this is a power cut.
@@ -96,7 +109,7 @@ pub(crate) fn quit(directory: &Path) -> Result<()> {
         return Ok(());
     }
     // QEMU may exit before it responds, so the lock decides whether this succeeded.
-    let response = request(directory, "quit", &json!({}));
+    let response = request(directory, "quit", &json!({}), None);
     let deadline = Instant::now() + QUIT_TIMEOUT;
     while is_running(directory)? {
         if Instant::now() > deadline {
@@ -113,12 +126,17 @@ pub(crate) fn quit(directory: &Path) -> Result<()> {
 }
 
 /// Connects to QEMU's monitor, sends one QMP command and returns its result.
-fn request(directory: &Path, command: &str, arguments: &Value) -> io::Result<Value> {
-    let stream = connect(directory)?;
+fn request(
+    directory: &Path,
+    command: &str,
+    arguments: &Value,
+    fd: Option<BorrowedFd<'_>>,
+) -> io::Result<Value> {
+    let stream = connect(directory, MONITOR_SOCKET)?;
     stream.set_read_timeout(Some(MONITOR_TIMEOUT))?;
     let mut lines = BufReader::new(&stream).lines();
-    let mut call = |message: Value| -> io::Result<Value> {
-        (&stream).write_all(format!("{message}\n").as_bytes())?;
+    let mut call = |message: Value, fd: Option<BorrowedFd<'_>>| -> io::Result<Value> {
+        send(&stream, format!("{message}\n").as_bytes(), fd)?;
         // The greeting and events are skipped.
         for line in lines.by_ref() {
             let response: Value = serde_json::from_str(&line?)?;
@@ -131,13 +149,25 @@ fn request(directory: &Path, command: &str, arguments: &Value) -> io::Result<Val
         }
         Err(ErrorKind::UnexpectedEof.into())
     };
-    call(json!({"execute": "qmp_capabilities"}))?;
-    call(json!({"execute": command, "arguments": arguments}))
+    call(json!({"execute": "qmp_capabilities"}), None)?;
+    call(json!({"execute": command, "arguments": arguments}), fd)
 }
 
-/// Connects to the monitor, through a temporary symlink if the socket's path is too long.
-fn connect(directory: &Path) -> io::Result<UnixStream> {
-    let socket = directory.join(MONITOR_SOCKET);
+/// Sends a message, and with its first bytes a file descriptor.
+fn send(mut stream: &UnixStream, message: &[u8], fd: Option<BorrowedFd<'_>>) -> io::Result<()> {
+    let Some(fd) = fd else { return stream.write_all(message) };
+    let fds = [fd];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&fds));
+    let sent =
+        rustix::net::sendmsg(stream, &[IoSlice::new(message)], &mut control, SendFlags::empty())?;
+    stream.write_all(&message[sent..])
+}
+
+/// Connects to a socket in `directory`, through a temporary symlink if its path is too long.
+pub(crate) fn connect(directory: &Path, name: &str) -> io::Result<UnixStream> {
+    let socket = directory.join(name);
     if socket.as_os_str().len() <= MAX_SOCKET_PATH_BYTES {
         return UnixStream::connect(socket);
     }
@@ -145,5 +175,5 @@ fn connect(directory: &Path) -> io::Result<UnixStream> {
     let short_dir = tempfile::tempdir_in("/tmp")?;
     let link = short_dir.path().join("machine");
     std::os::unix::fs::symlink(directory, &link)?;
-    UnixStream::connect(link.join(MONITOR_SOCKET))
+    UnixStream::connect(link.join(name))
 }

@@ -55,27 +55,30 @@ pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
     ))
 }
 
-/// Returns a free loopback port for a machine's SSH: the `declared` one if there is one, and
-/// otherwise preferably the `previous` one.
-pub(crate) fn choose_ssh_port(
-    name: &str,
-    declared: Option<u16>,
-    previous: Option<u16>,
-) -> Result<u16> {
-    let probe = |port: u16| -> std::io::Result<u16> {
-        Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.local_addr()?.port())
+/// Fails unless a loopback port that a machine declares is free.
+pub(crate) fn check_port(name: &str, port: u16) -> Result<()> {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map(drop).map_err(|error| {
+        let error = system_error(format!("port {port} is not available for machine `{name}`"))
+            .note(error.to_string());
+        Box::new(error.hint("choose another port in `ports` or `ssh_port`"))
+    })
+}
+
+/// Returns a free loopback port for a machine's SSH, preferably the `previous` one. The `reserved`
+/// ports are declared by machines that may not have started yet.
+pub(crate) fn choose_ssh_port(name: &str, previous: Option<u16>, reserved: &[u16]) -> Result<u16> {
+    let choose = || -> std::io::Result<u16> {
+        let bind = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+        let mut listener = bind(previous.unwrap_or(0)).or_else(|_| bind(0))?;
+        // While these are open, the system does not offer their ports again.
+        let mut rejected = Vec::new();
+        while reserved.contains(&listener.local_addr()?.port()) {
+            rejected.push(std::mem::replace(&mut listener, bind(0)?));
+        }
+        Ok(listener.local_addr()?.port())
     };
-    match declared {
-        Some(port) => probe(port).map_err(|error| {
-            let error = system_error(format!("port {port} is not available for machine `{name}`"))
-                .note(error.to_string());
-            Box::new(error.hint("change `ssh_port`, or remove it to use any free port"))
-        }),
-        None => probe(previous.unwrap_or(0)).or_else(|_| probe(0)).map_err(|error| {
-            Box::new(
-                system_error(format!("there is no free port for machine `{name}`"))
-                    .note(error.to_string()),
-            )
-        }),
-    }
+    choose().map_err(|error| {
+        let summary = format!("there is no free port for machine `{name}`");
+        Box::new(system_error(summary).note(error.to_string()))
+    })
 }

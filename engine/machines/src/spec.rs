@@ -1,5 +1,6 @@
 //! A machine's virtual hardware, as declared and as recorded.
 
+use host::formats::shell::quoted;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
@@ -38,6 +39,19 @@ impl Arch {
     }
 }
 
+/// A TCP port on the controller's loopback that leads to a port of the guest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Forward {
+    pub(crate) host: u16,
+    pub(crate) guest: u16,
+}
+
+impl std::fmt::Display for Forward {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} at 127.0.0.1:{}", self.guest, self.host)
+    }
+}
+
 /// The settings that a plan compares. This is a stored format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Spec {
@@ -51,6 +65,14 @@ pub(crate) struct Spec {
     pub(crate) private_ip: Ipv4Addr,
     /// The declared SSH port on the controller. If `None`, a free port is chosen.
     pub(crate) ssh_port: Option<u16>,
+    /// Sorted, so that reordering them restarts nothing.
+    #[serde(default)]
+    pub(crate) ports: Vec<Forward>,
+    #[serde(default)]
+    pub(crate) qemu_options: Vec<String>,
+    /// The digest of the declared cloud-config, which only the first boot applies.
+    #[serde(default)]
+    pub(crate) cloud_init: Option<String>,
 }
 
 impl Spec {
@@ -59,11 +81,27 @@ impl Spec {
         self.image != new.image
             || self.arch != new.arch
             || self.private_ip != new.private_ip
+            || self.cloud_init != new.cloud_init
             || self.disk_bytes.len() > new.disk_bytes.len()
             || self.disk_bytes.iter().zip(&new.disk_bytes).any(|(old, new)| old > new)
     }
 
-    /// Returns the settings by name, formatted for a plan.
+    /// Returns the declared ports on the controller.
+    pub(crate) fn host_ports(&self) -> impl Iterator<Item = u16> {
+        self.ssh_port.into_iter().chain(self.ports.iter().map(|forward| forward.host))
+    }
+
+    pub(crate) fn describe_ports(&self) -> String {
+        self.ports.iter().map(Forward::to_string).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the settings that most machines lack, formatted for a plan. Those not set are empty.
+    pub(crate) fn optional_fields(&self) -> [(&'static str, String); 2] {
+        let options: Vec<String> = self.qemu_options.iter().map(|word| quoted(word)).collect();
+        [("ports", self.describe_ports()), ("qemu_options", options.join(" "))]
+    }
+
+    /// Returns the other settings by name, formatted for a plan.
     pub(crate) fn fields(&self) -> [(&'static str, String); 7] {
         let disks: Vec<String> = self.disk_bytes.iter().copied().map(format_size).collect();
         [

@@ -1,6 +1,7 @@
 //! The machines that exist: one directory per inventory file, with one subdirectory per machine.
 
 use crate::error::{io_error, system_error};
+use crate::host_names::HostNames;
 use crate::process;
 use crate::spec::Spec;
 use host::formats::digest;
@@ -32,6 +33,9 @@ pub(crate) struct Record {
     pub(crate) ready: bool,
     /// True if the machine has been connected to the private network since it was last started.
     pub(crate) connected: bool,
+    /// The names in the guest's `/etc/hosts`. `None` for a machine of a release that wrote none.
+    #[serde(default)]
+    pub(crate) host_names: Option<HostNames>,
 }
 
 /// A machine that exists on disk.
@@ -60,6 +64,11 @@ impl Instance {
     /// Returns the loopback port for SSH, which is valid only while the machine is running.
     pub fn ssh_port(&self) -> Option<u16> {
         self.record.port
+    }
+
+    /// Describes the forwarded ports other than SSH. The string is empty if there are none.
+    pub fn describe_ports(&self) -> String {
+        self.record.spec.describe_ports()
     }
 
     /// Returns true if its QEMU process is running.

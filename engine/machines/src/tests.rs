@@ -1,13 +1,14 @@
 //! Tests that need neither QEMU nor a network.
 
+use crate::accelerator::{Accelerator, explain_kvm};
 use crate::declaration::Cluster;
 use crate::images::{Cache, Checksum, Image, Location, listed_digest};
 use crate::plan::{Action, Plan, Selection};
 use crate::progress::Progress;
-use crate::qemu::{Accelerator, Qemu, parse_version};
+use crate::qemu::{Qemu, parse_version};
 use crate::spec::{Arch, GIB, MIB, parse_size};
 use crate::state::{Instance, RECORD_VERSION, Record, Store};
-use crate::{error, presets, process, resources, seed, ssh};
+use crate::{error, fat, host_names, presets, process, resources, seed, ssh};
 use host::formats::digest;
 use language::diagnostic::Result;
 use language::source::Source;
@@ -36,6 +37,7 @@ impl Project {
     fn create(&self, machines: &str) -> Vec<Instance> {
         let cluster = self.read(machines).unwrap();
         let lock = self.store().lock().unwrap();
+        let names = cluster.host_names();
         let records = cluster.machines.into_iter().map(|machine| Record {
             version: RECORD_VERSION,
             name: machine.name,
@@ -44,6 +46,7 @@ impl Project {
             port: None,
             ready: true,
             connected: true,
+            host_names: Some(names.clone()),
         });
         records.map(|record| lock.create(record, |_| Ok(())).unwrap()).collect()
     }
@@ -92,6 +95,17 @@ fn invalid_declarations_are_refused() {
         ("[{name: a, count: 2, private_ip: 192.168.56.254}]", "not a host address"),
         ("[{name: a, count: 2, ssh_port: 2200}, {name: b, ssh_port: 2201}]", "same `ssh_port`"),
         ("[{name: a, count: 200}, {name: b, count: 50}]", "no address left"),
+        ("[{name: a, ports: [2222:22]}]", "needs the form"),
+        ("[{name: a, ports: [{guest: 0}]}]", "from 1 to 65535"),
+        ("[{name: a, ports: [{guest: 80, address: 0.0.0.0}]}]", "unknown key `address`"),
+        ("[{name: a, ssh_port: 2200, ports: [{guest: 2200}]}]", "port 2200 twice"),
+        ("[{name: a, count: 2, ports: [{guest: 8000}, {guest: 8001}]}]", "both use port 8001"),
+        ("[{name: a, count: 2, ports: [{guest: 65535}]}]", "too high"),
+        ("[{name: a, qemu_options: -S}]", "must be a list"),
+        ("[{name: a, cloud_init: text}]", "must be a dictionary"),
+        ("[{name: a, cloud_init: {ssh_keys: {}}}]", "cannot set `ssh_keys`"),
+        ("[{name: a, cloud_init: {users: ann}}]", "must be a list"),
+        ("[{name: a, cloud_init: {runcmd: [!vault x]}}]", "encrypted"),
     ] {
         let error = Project::new().read(machines).unwrap_err();
         assert!(error.summary.contains(expected), "{machines}: {}", error.summary);
@@ -125,6 +139,9 @@ fn only_changes_that_lose_data_replace_a_machine() {
     for (settings, expected) in [
         ("extra_disks: [2G], memory: 2G, cpus: 2", Action::Restart),
         ("extra_disks: [3G, 1G], disk: 30G", Action::Restart),
+        ("extra_disks: [2G], ports: [{guest: 8000}]", Action::Restart),
+        ("extra_disks: [2G], qemu_options: [-rtc, base=utc]", Action::Restart),
+        ("extra_disks: [2G], cloud_init: {timezone: UTC}", Action::Replace),
         ("extra_disks: [1G]", Action::Replace),
         ("extra_disks: []", Action::Replace),
         ("extra_disks: [2G], image: almalinux-9", Action::Replace),
@@ -160,24 +177,108 @@ fn a_plan_is_refused_if_the_machines_have_changed_or_are_locked() {
 
 #[test]
 fn the_command_line_forwards_on_loopback_and_escapes_commas() {
-    let cluster = Project::new().read("[{name: a, arch: arm64, extra_disks: [1G]}]").unwrap();
+    let declared =
+        "[{name: a, count: 2, arch: arm64, extra_disks: [1G], ports: [{guest: 80, host: 8080}]}]";
+    let cluster = Project::new().read(declared).unwrap();
     let qemu = Qemu {
         program: "qemu".into(),
         firmware: Some("/a,b/code.fd".into()),
-        accelerator: Accelerator::Hvf,
+        accelerator: Accelerator::Hvf { has_sme: false },
         is_forced: false,
     };
-    let line = qemu.arguments("a", &cluster.machines[0].spec, 2222).join(" ");
+    let line = qemu.arguments("a", &cluster.machines[1].spec, 2222).join(" ");
     for part in [
         "-accel hvf -cpu host",
         "firmware=/a,,b/code.fd",
-        "hostfwd=tcp:127.0.0.1:2222-:22",
-        "addr.type=unix",
+        "hostfwd=tcp:127.0.0.1:2222-:22,hostfwd=tcp:127.0.0.1:8081-192.168.56.11:80 ",
         "file=disk1.qcow2",
     ] {
         assert!(line.contains(part), "{part}: {line}");
     }
     assert_eq!(parse_version("QEMU emulator version 10.0.2 (Debian 1:10.0.2)"), Some((10, 0)));
+}
+
+#[test]
+fn a_pc_has_a_display_adapter_and_declared_options_come_last() {
+    let declared = "[{name: a, arch: x86_64, qemu_options: [-smp, 2, -name, 'a b']}]";
+    let cluster = Project::new().read(declared).unwrap();
+    let accelerator = Accelerator::Kvm;
+    let qemu = Qemu { program: "qemu".into(), firmware: None, accelerator, is_forced: false };
+    let arguments = qemu.arguments("a", &cluster.machines[0].spec, 2222);
+    assert_eq!(arguments[arguments.len() - 6..], ["-device", "VGA", "-smp", "2", "-name", "a b"]);
+}
+
+#[test]
+fn macs_get_a_processor_that_their_hypervisor_supports() {
+    let cpu = |has_sme: bool, arch: Arch| Accelerator::Hvf { has_sme }.cpu(arch);
+    assert_eq!(cpu(false, Arch::Arm64), "host");
+    assert_eq!(cpu(true, Arch::Arm64), "max");
+    assert_eq!(cpu(false, Arch::Amd64), "host,-pdpe1gb,-avx512vl");
+}
+
+#[test]
+fn the_emulation_warning_says_how_to_enable_kvm() {
+    let hints = |kind| explain_kvm(error::system_error("emulated"), Some(kind)).hints.concat();
+    assert!(hints(std::io::ErrorKind::PermissionDenied).contains("usermod -aG kvm"));
+    assert!(hints(std::io::ErrorKind::NotFound).contains("firmware"));
+}
+
+#[test]
+fn reordering_ports_and_cloud_init_changes_nothing() {
+    let spec = |settings: &str| {
+        Project::new().read(&format!("[{{name: a, {settings}}}]")).unwrap().machines.remove(0).spec
+    };
+    assert_eq!(
+        spec("ports: [{guest: 1}, {guest: 2}], cloud_init: {a: 1, b: {c: 1, d: 2}}"),
+        spec("ports: [{guest: 2}, {guest: 1}], cloud_init: {b: {d: 2, c: 1}, a: 1}")
+    );
+    assert_eq!(spec("ports: [], cloud_init: {}"), spec("cpus: 1"));
+}
+
+#[test]
+fn a_new_machine_updates_the_host_names_of_running_ones() {
+    let project = Project::new();
+    let instances = project.create("[{name: a}]");
+    let _locks = [&instances[0].directory, &project.store().network_directory()]
+        .map(|directory| pretend_to_run(directory));
+    let declared = "[{name: a}, {name: b}]";
+    assert_eq!(project.planned_actions(declared), [Action::Update, Action::Create]);
+
+    // The first version of the record had none of these fields.
+    let path = instances[0].directory.join("machine.json");
+    let mut record = serde_json::to_value(&instances[0].record).unwrap();
+    record.as_object_mut().unwrap().remove("host_names").unwrap();
+    for field in ["ports", "qemu_options", "cloud_init"] {
+        record["spec"].as_object_mut().unwrap().remove(field).unwrap();
+    }
+    std::fs::write(path, record.to_string()).unwrap();
+    assert!(project.planned_actions("[{name: a}]").is_empty());
+}
+
+#[test]
+fn updating_host_names_keeps_other_lines() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("hosts");
+    let names = |machines: &str| Project::new().read(machines).unwrap().host_names();
+    let old = host_names::lines(&names("[{name: gone}]"));
+    std::fs::write(&path, format!("127.0.0.1 localhost\n{old}10.0.0.1 own")).unwrap();
+    let script = host_names::update_script(path.to_str().unwrap(), &names("[{name: a}]"));
+    error::output_of(std::process::Command::new("sh").args(["-c", &script])).unwrap();
+    assert_eq!(
+        std::fs::read_to_string(path).unwrap(),
+        "127.0.0.1 localhost\n10.0.0.1 own\n192.168.56.10 a # engine machine\n"
+    );
+}
+
+#[test]
+fn a_fat_image_links_the_clusters_of_each_file() {
+    let files = [("first", vec![1; 2049]), ("second", vec![2])];
+    let image = fat::image(b"LABEL      ", &files).unwrap();
+    // After the two reserved links: 2 leads to 3, and both 3 and 4 end a file.
+    assert_eq!(image[515..521], [0x03, 0xf0, 0xff, 0xff, 0x0f, 0x00]);
+    let data = &image[29 * 512..];
+    assert_eq!([data[2048], data[2049], data[4096]], [1, 0, 2]);
+    assert!(fat::image(b"LABEL      ", &[("large", vec![0; 8 << 20])]).is_none());
 }
 
 #[test]
@@ -200,20 +301,28 @@ fn the_monitor_is_reached_in_a_directory_with_a_long_path() {
 }
 
 #[test]
-fn the_seed_contains_the_host_key_and_is_private() {
+fn the_seed_is_private_and_has_the_host_key_the_names_and_the_declared_settings() {
     let directory = tempfile::tempdir().unwrap();
     let keys = ssh::Keys {
         login_public: "login".into(),
         host_private: "secret\n".into(),
         host_public: "public".into(),
     };
-    seed::write(directory.path(), "a", [192, 168, 56, 10].into(), &keys).unwrap();
+    let declared = "[{name: a, cloud_init: {users: [ann], apt: {proxy: '{{ x }}'}}}, {name: b}]";
+    let cluster = Project::new().read(declared).unwrap();
+    seed::write(directory.path(), &cluster.machines[0], &cluster.host_names(), &keys).unwrap();
+    seed::write_image(directory.path()).unwrap();
+    let image = directory.path().join(seed::IMAGE);
+    assert_eq!(image.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     let path = directory.path().join("seed/user-data");
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     let text = std::fs::read_to_string(path).unwrap();
     let data: serde_json::Value =
         serde_json::from_str(text.strip_prefix("#cloud-config\n").unwrap()).unwrap();
     assert_eq!(data["ssh_keys"]["ed25519_private"], "secret\n");
+    assert_eq!([&data["users"][0]["name"], &data["users"][1]], ["engine", "ann"]);
+    assert_eq!(data["apt"], serde_json::json!({"preserve_sources_list": true, "proxy": "{{ x }}"}));
+    assert!(data["write_files"][0]["content"].as_str().unwrap().contains("\n192.168.56.11 b "));
 }
 
 #[test]
@@ -267,8 +376,10 @@ fn missing_resources_are_reported() {
     );
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = listener.local_addr().unwrap().port();
-    assert!(resources::choose_ssh_port("a", Some(taken), None).is_err());
-    assert_ne!(resources::choose_ssh_port("a", None, Some(taken)).unwrap(), taken);
+    assert!(resources::check_port("a", taken).is_err());
+    assert_ne!(resources::choose_ssh_port("a", Some(taken), &[]).unwrap(), taken);
+    drop(listener);
+    assert_ne!(resources::choose_ssh_port("a", Some(taken), &[taken]).unwrap(), taken);
 }
 
 #[test]

@@ -143,6 +143,12 @@ impl Remotes {
     pub fn with_program(contents: Arc<ContentStore>, program: &Path) -> Remotes {
         Remotes::build(contents, Program::at(program))
     }
+    /// Fails unless there is an agent for a host whose `uname -sm` prints `uname`. Not part of the
+    /// public API.
+    #[doc(hidden)]
+    pub fn require_agent(&self, host: &str, uname: &str) -> Result<()> {
+        self.shared.program.require_agent(host, uname)
+    }
     fn build(contents: Arc<ContentStore>, program: Program) -> Remotes {
         Remotes {
             shared: Arc::new_cyclic(|shared| Shared {

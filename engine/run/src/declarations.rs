@@ -7,6 +7,7 @@
 mod collector;
 mod compare;
 mod drift;
+mod preflight;
 mod snapshot;
 mod spool;
 
@@ -15,6 +16,7 @@ pub(crate) use collector::FileContent;
 pub(crate) use compare::{BECOME_USER, describe_unknown_inputs};
 pub use compare::{Comparison, compare};
 use language::confinement::{Identity, IdentityBuilder};
+pub use preflight::Preflight;
 use protocol::change::Action;
 use serde::{Deserialize, Serialize};
 pub(crate) use snapshot::{RecordedResult, asks_for_version};

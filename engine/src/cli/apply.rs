@@ -189,7 +189,7 @@ impl Apply {
                 return Ok(EXIT_DONE);
             }
         } else if !self.is_nested
-            && let Some(code) = MachineScope::for_session(&session)?.bring_up(self.yes)?
+            && let Some(code) = MachineScope::for_session(&session)?.bring_up(&session, self.yes)?
         {
             return Ok(code);
         }

@@ -1,5 +1,7 @@
 //! `engine machines`, and the steps of `plan`, `apply` and `test` that concern virtual machines.
 
+mod preflight;
+
 use super::confirm::ask_confirmation;
 use super::exit::{CommandResult, print_errors};
 use super::rules::{
@@ -262,6 +264,9 @@ impl MachineScope {
             }
         }
         print(&format_table(&rows));
+        let mut instances = self.instances()?;
+        instances.retain(|instance| self.selection.contains(instance.name()));
+        print(&format_ports(&instances)?);
         Ok(EXIT_DONE)
     }
 
@@ -317,7 +322,7 @@ impl MachineScope {
             return Ok(if boots {
                 PendingMachineChanges::Boot
             } else {
-                PendingMachineChanges::Removal
+                PendingMachineChanges::WithoutBoot
             });
         }
         if boots {
@@ -329,15 +334,19 @@ impl MachineScope {
             return Err(vec![error.hint("run `engine machines up` first")]);
         }
         let warning = Diagnostic::input(
-            "some machines are no longer declared, and this plan does not remove them",
+            "the declared machines have changed, and this plan does not remove or update any",
         )
-        .hint("to remove them, run `engine machines up`");
+        .hint("to make those changes, run `engine machines up`");
         eprint(&warning.render_warning(Paint::stderr().colour));
         Ok(PendingMachineChanges::Nothing)
     }
 
     /// Brings the machines up before an apply. Returns an exit code if the apply must not continue.
-    pub(super) fn bring_up(&self, yes: bool) -> Result<Option<u8>, Vec<Diagnostic>> {
+    pub(super) fn bring_up(
+        &self,
+        session: &Session,
+        yes: bool,
+    ) -> Result<Option<u8>, Vec<Diagnostic>> {
         let plans = self.pending_plans()?;
         if plans.is_empty() {
             return Ok(None);
@@ -345,6 +354,7 @@ impl MachineScope {
         if self.report_rule_violation(&plans, yes)? {
             return Ok(Some(EXIT_REJECTED));
         }
+        preflight::check(session, &plans)?;
         let code = confirm_and_apply(&plans, yes, Terminal::open().is_some())?;
         eprint("\n");
         Ok((code != EXIT_DONE).then_some(code))
@@ -354,12 +364,13 @@ impl MachineScope {
     /// created, even after a failure or an interruption.
     pub(super) fn with_test_machines(
         &self,
+        session: Session,
         keep: bool,
-        test: impl FnOnce() -> CommandResult,
+        test: impl FnOnce(Session) -> CommandResult,
     ) -> CommandResult {
         let plans = self.pending_plans()?;
         if plans.is_empty() {
-            return test();
+            return test(session);
         }
         if plans.iter().any(Plan::is_destructive) {
             eprint(&render(&plans, Paint::stderr()));
@@ -368,9 +379,10 @@ impl MachineScope {
                 error.hint("run `engine machines up` or `engine machines destroy` first"),
             ]);
         }
+        preflight::check(&session, &plans)?;
         if keep {
             return match apply(&plans)? {
-                EXIT_DONE => test(),
+                EXIT_DONE => test(session),
                 code => Ok(code),
             };
         }
@@ -408,7 +420,7 @@ impl MachineScope {
             });
             // Dropping the sender, also in a panic, wakes the thread.
             let _running = done_sender;
-            test()
+            test(session)
         });
         match (outcome, removed) {
             (outcome, Ok(())) => outcome,
@@ -421,8 +433,8 @@ impl MachineScope {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PendingMachineChanges {
     Nothing,
-    /// Only removals, so the hosts' configuration can be planned.
-    Removal,
+    /// Only removals and updates, so the hosts' configuration can be planned.
+    WithoutBoot,
     /// Some machines must boot before their configuration can be planned.
     Boot,
 }
@@ -521,6 +533,18 @@ fn table_row(instance: &Instance) -> Result<Vec<String>, Vec<Diagnostic>> {
         _ => ("stopped", "-".to_owned()),
     };
     Ok(vec![instance.name().to_owned(), state.to_owned(), instance.private_ip().to_string(), ssh])
+}
+
+/// Lists the forwarded ports of the running machines, if there are any.
+fn format_ports(instances: &[Instance]) -> Result<String, Vec<Diagnostic>> {
+    let mut rows = vec![vec!["NAME".to_owned(), "FORWARDED PORTS".to_owned()]];
+    for instance in instances {
+        let ports = instance.describe_ports();
+        if !ports.is_empty() && instance.is_running()? {
+            rows.push(vec![instance.name().to_owned(), ports]);
+        }
+    }
+    Ok(if rows.len() > 1 { format!("\n{}", format_table(&rows)) } else { String::new() })
 }
 
 /// Aligns rows that all have the same number of cells.

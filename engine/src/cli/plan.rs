@@ -253,7 +253,7 @@ impl Plan {
         if let Some(path) = &self.out {
             eprint(&saved_message(path, &plan, is_rejected));
         }
-        let has_changes = plan.totals().has_work() || pending == PendingMachineChanges::Removal;
+        let has_changes = plan.totals().has_work() || pending == PendingMachineChanges::WithoutBoot;
         Ok(match run_exit_code(&run) {
             _ if is_rejected => EXIT_REJECTED,
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,

@@ -75,7 +75,7 @@ impl Test {
             return Ok(EXIT_INTERRUPTED);
         }
         MachineScope::for_session(&session)?
-            .with_test_machines(self.keep, || self.run_steps(session, hosts))
+            .with_test_machines(session, self.keep, |session| self.run_steps(session, hosts))
     }
 
     fn run_steps(&self, session: Session, hosts: Vec<String>) -> CommandResult {

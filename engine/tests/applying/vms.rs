@@ -129,21 +129,100 @@ fn missing_prerequisites_are_reported_before_anything_is_created() {
         let error = run_without_qemu(&project, 1, &format!("{command} -i vms.yaml"));
         assert!(error.contains("`qemu-system-x86_64`, which is not installed"), "{error}");
     }
-    install_mock_programs(&project, "6.2.0");
+    install_mock_programs(&project, "6.1.0");
     let error = run_without_qemu(&project, 1, "machines up -i vms.yaml");
-    assert!(error.contains("QEMU 6.2 is too old"), "{error}");
+    assert!(error.contains("QEMU 6.1 is too old"), "{error}");
     assert_eq!(count_files(&project, ".state/engine/machines"), 0);
 
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     for (setting, expected) in [
         (format!("ssh_port: {port}"), format!("port {port} is not available")),
+        (format!("ports: [{{guest: 80, host: {port}}}]"), format!("port {port} is not available")),
         ("memory: 900T".to_owned(), "not enough memory".to_owned()),
     ] {
         let project = project_with_machines(&format!("[{{name: web, {image}, {setting}}}]"));
         let error = run_without_qemu(&project, 1, "machines up -i vms.yaml");
         assert!(error.contains(&expected), "{error}");
     }
+}
+
+/// Returns a project whose playbook has these tasks. An apply that passes the checks before the boot
+/// fails with `NO_QEMU`.
+fn project_with_tasks(arch: &str, tasks: &str) -> Project {
+    let project = project_with_machines(&format!("[{{name: web, count: 2, arch: {arch}}}]"));
+    project.write("site.yaml", format!("- {{hosts: all, gather_facts: false, tasks: [{tasks}]}}"));
+    project
+}
+
+const NO_QEMU: &str = "which is not installed";
+const COPY: &str = "copy: {src: absent.txt, dest: /a}";
+
+#[test]
+fn errors_in_the_playbook_are_reported_before_machines_boot() {
+    for (tasks, expected) in [
+        ("{pnig: {}}", "unknown module `pnig`"),
+        ("{no_such_module: {}}", "unknown module `no_such_module`"),
+        ("{file: {path: /a, stat: absent}}", "`stat`"),
+        ("{include_tasks: typo.yaml}", "unknown module `pnig`"),
+        ("{include_tasks: absent.yaml}", "absent.yaml"),
+        ("{include_role: {name: absent}}", "absent"),
+        (&format!("{{command: make}}, {{{COPY}}}"), "`absent.txt` does not exist"),
+        (&format!("{{{COPY}, loop: [1, 2]}}"), "`absent.txt` does not exist"),
+        ("{template: {src: absent.j2, dest: /a}}", "`absent.j2` does not exist"),
+        ("{script: absent.sh}", "`absent.sh` does not exist"),
+        ("{binary: {name: a, src: '/absent/{{ machine_arch }}'}}", "`/absent/"),
+        ("{command: \"{{ lookup('file', 'absent.txt') }}\"}", "absent.txt"),
+        ("{command: '{{ misspelt }}'}", "misspelt"),
+        ("{assert: {that: secret is defined, fail_msg: set a secret}}", "set a secret"),
+    ] {
+        let project = project_with_tasks(std::env::consts::ARCH, tasks);
+        project.write("typo.yaml", "- pnig:");
+        for command in ["apply", "test --yes"] {
+            let error = run_without_qemu(&project, 1, &format!("{command} -i vms.yaml"));
+            assert!(error.contains(expected), "{tasks}: {error}");
+            assert!(error.contains("no machine was changed"), "{tasks}: {error}");
+        }
+    }
+}
+
+#[test]
+fn a_failure_that_is_not_certain_does_not_prevent_the_boot() {
+    let probe = "{stat: {path: /a}, register: a}";
+    for tasks in [
+        format!("{{{COPY}, when: false}}"),
+        format!("{{{COPY}, tags: never}}"),
+        format!("{{{COPY}, ignore_errors: true}}"),
+        format!("{{block: [{{{COPY}}}], rescue: [{{ping: {{}}}}]}}"),
+        format!("{probe}, {{{COPY}, when: a.stat.exists}}"),
+        format!("{probe}, {{{COPY}, when: a.stat.exists, loop: [1]}}"),
+        format!("{probe}, {{include_tasks: absent.yaml, when: a.stat.exists}}"),
+        format!("{probe}, {{include_tasks: absent.yaml, when: a.stat.exists, loop: [1]}}"),
+        format!("{probe}, {{meta: end_host, when: a.stat.exists}}, {{{COPY}}}"),
+        format!("{probe}, {{template: {{src: '{{{{ a.stat.path }}}}', dest: /a}}}}"),
+        format!("{probe}, {{script: '{{{{ a.stat.path }}}}'}}"),
+        format!("{{command: make, delegate_to: localhost, run_once: true}}, {{{COPY}}}"),
+        format!("{{fetch: {{src: /a, dest: b}}}}, {{{COPY}}}"),
+        "{setup: {}}, {command: '{{ ansible_default_ipv4.address }}'}".to_owned(),
+        "{copy: {src: /a, dest: /b, remote_src: true}}".to_owned(),
+        "{command: \"{{ lookup('pipe', ': >ran; exit 1') }}\"}".to_owned(),
+    ] {
+        let project = project_with_tasks(std::env::consts::ARCH, &tasks);
+        let error = run_without_qemu(&project, 1, "apply -i vms.yaml");
+        assert!(error.contains(NO_QEMU), "{tasks}: {error}");
+        assert!(!project.path("ran").exists());
+    }
+}
+
+#[test]
+fn a_missing_agent_is_reported_before_machines_boot() {
+    let foreign = if cfg!(target_arch = "aarch64") { "x86_64" } else { "aarch64" };
+    let project = project_with_tasks(foreign, "{ping: {}}");
+    let error = run_without_qemu(&project, 4, "apply -i vms.yaml");
+    assert_eq!(error.matches("has no agent for it").count(), 1, "{error}");
+    assert!(run_without_qemu(&project, 1, "machines up -i vms.yaml").contains(NO_QEMU));
+    let project = project_with_tasks(foreign, "{raw: uptime}");
+    assert!(run_without_qemu(&project, 1, "apply -i vms.yaml").contains(NO_QEMU));
 }
 
 #[test]
@@ -155,7 +234,7 @@ fn a_download_with_the_wrong_checksum_is_discarded() {
     let project = project_with_machines(&format!(
         "[{{name: web, image: {{url: '{url}', checksum: 'sha256:{wrong}'}}}}]"
     ));
-    install_mock_programs(&project, "9.0.0");
+    install_mock_programs(&project, "6.2.0");
     let error = run_without_qemu(&project, 1, "machines up -i vms.yaml");
     assert!(error.contains("wrong checksum") && error.contains(&actual), "{error}");
     assert_eq!(count_files(&project, ".cache/engine/images"), 0);

@@ -3,9 +3,13 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use serde_json::json;
 use sha2::{Digest, Sha256};
+use std::io::{BufRead, BufReader, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
 use tests::Program;
 use tests::checkout::Checkout;
 use tests::sandbox::Sandbox;
@@ -163,4 +167,49 @@ fn the_debug_log_names_the_accelerator() {
     let up = project.engine("machines up").with_env("ENGINE_ACCELERATOR", "tcg");
     let log = up.with_env("ENGINE_LOG", "machines=debug").run().expect_exit(0).err;
     assert!(log.contains("found QEMU") && log.contains("accelerator="), "{log}");
+}
+
+#[test]
+#[ignore = "needs root and QEMU"]
+fn a_failed_cloud_config_fails_the_boot() {
+    let project = Project::new(60);
+    let inventory = std::fs::read_to_string(project.checkout.path("vms.yaml")).unwrap();
+    project.write("vms.yaml", inventory + "defaults: {cloud_init: {packages: [absent]}}\n");
+    project
+        .write("ssh", "#!/bin/sh\ncase $* in *cloud-init*) echo 'status: error'; exit 1; esac\n");
+    let error = project.run(4, "machines up --limit vm-0");
+    assert!(error.contains("could not apply its `cloud_init`"), "{error}");
+    assert!(error.contains("status: error"), "{error}");
+    assert_eq!(project.qemu_count(), 0);
+}
+
+#[test]
+#[ignore = "needs root and QEMU"]
+fn running_machines_are_reconnected_to_a_new_hub() {
+    let project = Project::new(60);
+    project.accept_logins();
+    project.run(0, "machines up");
+    let store = project.stores().remove(0);
+    monitor(&store.join(".network"), "quit");
+    let reconnects = || project.run(0, "machines up").contains("2 to reconnect").then_some(());
+    assert!(tests::poll_until(reconnects).is_some());
+    assert!(project.run(0, "machines up").contains("no changes"));
+    let network = monitor(&store.join("vm-0"), "info network");
+    assert_eq!(network.matches("type=socket").count(), 1, "{network}");
+    let network = monitor(&store.join(".network"), "info network");
+    assert_eq!(network.matches("type=socket").count(), 2, "{network}");
+}
+
+/// Runs a command in the monitor of the QEMU in `directory`, and returns its response.
+fn monitor(directory: &Path, command: &str) -> String {
+    // The socket's own path may be too long.
+    let directory = std::fs::File::open(directory).unwrap();
+    let path = format!("/proc/self/fd/{}/qmp.sock", directory.as_raw_fd());
+    let stream = UnixStream::connect(path).unwrap();
+    let request =
+        json!({"execute": "human-monitor-command", "arguments": {"command-line": command}});
+    writeln!(&stream, "{}\n{request}", json!({"execute": "qmp_capabilities"})).unwrap();
+    let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+    // QEMU may exit without a response to `quit`.
+    lines.filter(|line| line.contains("\"return\"")).nth(1).unwrap_or_default()
 }

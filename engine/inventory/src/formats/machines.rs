@@ -10,7 +10,8 @@ use machines::Cluster;
 use protocol::value::Value;
 use std::sync::Arc;
 
-/// Adds the declared machines as hosts, with their groups, connection variables and `private_ip`.
+/// Adds the declared machines as hosts, with their groups, connection variables, `private_ip` and
+/// `machine_arch`.
 pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) -> Result<()> {
     let cluster = Cluster::read(root)?;
     for machine in &cluster.machines {
@@ -33,6 +34,7 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) -> Result<()> {
             ("ansible_user", machines::USER.to_owned()),
             ("ansible_ssh_common_args", format!("-F {}", quoted(&ssh_config.to_string_lossy()))),
             ("private_ip", machine.private_ip().to_string()),
+            ("machine_arch", machine.arch().to_owned()),
         ] {
             builder.set_host_var(name, variable, Var::Data(Value::from(value)));
         }

@@ -152,6 +152,15 @@ impl Program {
         Ok(identified)
     }
 
+    /// Fails unless there is an agent for a host whose `uname -sm` prints `uname`.
+    pub(crate) fn require_agent(&self, host: &str, uname: &str) -> Result<()> {
+        let platform = Platform::from_uname(uname);
+        if self.lock_agents().iter().any(|agent| Some(agent.machine) == platform) {
+            return Ok(());
+        }
+        self.load_agent_for(host, uname)
+    }
+
     /// Finds and loads the agent file for a host whose `uname -sm` matches no loaded agent. Fails
     /// as unreachable if there is none.
     pub(crate) fn load_agent_for(&self, host: &str, uname: &str) -> Result<()> {

@@ -132,22 +132,23 @@ pub(crate) async fn dispatch(
         "raw" => Box::pin(raw::raw(ctx, scope, &args)).await,
         "reboot" => Box::pin(reboot::reboot(ctx, scope, &args)).await,
         "setup" | "gather_facts" => Box::pin(facts::gather(ctx, scope, args)).await,
-        "copy" | "template" | "unarchive" | "script" | "binary" | "assemble" | "uri" | "k8s"
-        | "kubernetes" => match content::prepare(ctx, scope, name, args.clone()) {
-            Ok(content::ModuleCall::Unknown(cause)) => {
-                Ok(unknown_arguments_result(ctx, scope, name, &args, &cause).await)
+        _ if content::may_send_content(name) => {
+            match content::prepare(ctx, scope, name, args.clone()) {
+                Ok(content::ModuleCall::Unknown(cause)) => {
+                    Ok(unknown_arguments_result(ctx, scope, name, &args, &cause).await)
+                }
+                Ok(content::ModuleCall::Ready { module, args }) => {
+                    run_module(ctx, scope, &module, args).await
+                }
+                Ok(content::ModuleCall::MissingTemplate(error)) => {
+                    Ok(ActionResult { is_task_error: false, ..ActionResult::task_error(&error) })
+                }
+                Err(error) if error.kind == Kind::Unknown => {
+                    Ok(unknown_arguments_result(ctx, scope, name, &args, &error.summary).await)
+                }
+                Err(error) => Err(error),
             }
-            Ok(content::ModuleCall::Ready { module, args }) => {
-                run_module(ctx, scope, &module, args).await
-            }
-            Ok(content::ModuleCall::MissingTemplate(error)) => {
-                Ok(ActionResult { is_task_error: false, ..ActionResult::task_error(&error) })
-            }
-            Err(error) if error.kind == Kind::Unknown => {
-                Ok(unknown_arguments_result(ctx, scope, name, &args, &error.summary).await)
-            }
-            Err(error) => Err(error),
-        },
+        }
         "async_status" => Box::pin(background::status(ctx, scope, args)).await,
         "fetch" => Box::pin(fetch::fetch(ctx, scope, &args)).await,
         "synchronize" => Box::pin(synchronize::synchronize(ctx, scope, args)).await,

@@ -1,7 +1,7 @@
 //! Receives the declarations of an offline run, and answers its queries from a snapshot.
 
 use super::spool::{self, Index};
-use super::{Declaration, RecordedResult, Snapshot};
+use super::{Declaration, Preflight, RecordedResult, Snapshot};
 use language::confinement::Identity;
 use language::locks::lock;
 use protocol::value::Value;
@@ -17,6 +17,7 @@ pub(crate) type FileContent = (Value, Option<Arc<str>>);
 pub struct Collector {
     snapshot: Option<Snapshot>,
     state: Mutex<State>,
+    preflight: Option<Mutex<Preflight>>,
     /// The content of the files that tasks copy. Every host copies the same ones.
     pub(crate) file_cache: Mutex<HashMap<PathBuf, FileContent>>,
 }
@@ -60,7 +61,36 @@ impl Collector {
             unreadable: BTreeSet::new(),
             hosts_changing_inventory: BTreeSet::new(),
         };
-        Collector { snapshot, state: Mutex::new(state), file_cache: Mutex::default() }
+        Collector {
+            snapshot,
+            state: Mutex::new(state),
+            preflight: None,
+            file_cache: Mutex::default(),
+        }
+    }
+
+    /// Creates a collector that gathers a [`Preflight`] instead of declarations.
+    pub fn for_preflight() -> Collector {
+        Collector {
+            preflight: Some(Mutex::default()),
+            ..Collector::new(Box::new(io::sink()), None)
+        }
+    }
+
+    /// Returns what a collector from [`Collector::for_preflight`] has gathered.
+    pub fn take_preflight(&self) -> Preflight {
+        self.preflight.as_ref().map(|found| std::mem::take(&mut *lock(found))).unwrap_or_default()
+    }
+
+    pub(crate) fn is_preflight(&self) -> bool {
+        self.preflight.is_some()
+    }
+
+    /// Does nothing unless this collector gathers a preflight.
+    pub(crate) fn update_preflight(&self, update: impl FnOnce(&mut Preflight)) {
+        if let Some(found) = &self.preflight {
+            update(&mut lock(found));
+        }
     }
 
     /// Completes the output after the run has ended.
@@ -74,6 +104,7 @@ impl Collector {
     }
 
     pub(crate) fn begin_play(&self, name: &str, hosts: &[String]) {
+        self.update_preflight(Preflight::begin_play);
         let state = &mut *lock(&self.state);
         state.index.plays.push((name.to_owned(), hosts.to_vec()));
         state.recurring_handlers.clear();

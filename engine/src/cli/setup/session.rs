@@ -556,6 +556,28 @@ impl Session {
         run
     }
 
+    /// Creates an offline plan that executes nothing and reports only to `collector`.
+    pub(crate) fn new_preflight_run(
+        &self,
+        collector: Arc<Collector>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        let mut session = self.clone();
+        session.set_offline(collector);
+        (session.settings.resumes, session.settings.prune) = (false, None);
+        session.more_settings.takes_over = None;
+        // The apply must not reuse the default answers to prompts.
+        session.settings.prompts = run::apply::Prompts::new(None);
+        session.disable_prompts();
+        session.remotes = Remotes::new(Arc::new(ContentStore::default()));
+        let no_observers = Arc::new(plan::event::Observers(Vec::new()));
+        session.create_run(false, Some(Prediction::without_execution()), no_observers)
+    }
+
+    /// Returns true if runs start with the facts that earlier runs have cached.
+    pub(crate) fn has_fact_cache(&self) -> bool {
+        self.options.cache.is_some()
+    }
+
     /// Makes later runs treat these variables as secrets. Returns true if any of them is new.
     pub(crate) fn add_secret_names(&mut self, names: impl IntoIterator<Item = String>) -> bool {
         let sensitive = &mut self.options.sensitive;

@@ -9,6 +9,7 @@ mod conditions;
 mod content;
 mod handlers;
 pub(crate) mod inspect;
+mod preflight;
 mod resources;
 mod variables;
 
@@ -68,9 +69,22 @@ pub(super) fn evaluate(
             && !ctx.inherited.handler
             && (conditions.is_empty() || condition_result.is_err());
         handlers::record_recurring(ctx, scope, collector, &[]);
+        if collector.is_preflight() {
+            preflight::note_control_flow(ctx, scope, collector, is_certain);
+        }
         return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
     }
     let scope = &with_delegated_vars(ctx, scope).unwrap_or_else(|_| scope.clone());
+    if collector.is_preflight() {
+        let is_certain = is_reached && !ctx.inherited.handler && conditions.is_empty();
+        return Some(preflight::evaluate(
+            ctx,
+            scope,
+            collector,
+            condition_result.err(),
+            is_certain,
+        ));
+    }
     let (args, error) = render_arguments_leniently(ctx, scope);
     let error = condition_result.err().or(error);
     let args = with_secrets_marked(module, args, scope.hidden);
@@ -213,6 +227,7 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
             let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
             let message = redacted_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
             inspect::note_failure(ctx, &message);
+            preflight::note_failure(ctx, &outcome, &message);
             let mut failure = Declaration::new(Category::Failure, &message, String::new());
             (failure.error, failure.origin) = (Some(message), origin(ctx));
             lock(&ctx.declarations).push(failure);

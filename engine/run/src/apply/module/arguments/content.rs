@@ -34,6 +34,22 @@ pub(crate) enum ModuleCall {
     MissingTemplate(Box<Diagnostic>),
 }
 
+/// Returns true if a module's arguments must pass through [`prepare`].
+pub(crate) fn may_send_content(module: &str) -> bool {
+    matches!(
+        module,
+        "copy"
+            | "template"
+            | "unarchive"
+            | "script"
+            | "binary"
+            | "assemble"
+            | "uri"
+            | "k8s"
+            | "kubernetes"
+    )
+}
+
 /// Replaces controller content with hashes. The host requests the content if it does not already
 /// have it.
 pub(crate) fn prepare(

@@ -226,6 +226,7 @@ fn candidate_files(
 
 /// In an offline run, declares an include that may load any file or role.
 pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
+    super::preflight::note_unknown_include(ctx);
     let (scope, action) = (&ctx.scope, &ctx.task.action);
     let directories = if short_name(&action.module) == "include_role" {
         let sibling_roles_dir =
