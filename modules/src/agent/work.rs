@@ -324,7 +324,8 @@ fn execute_request(
         return (start_async_job(find, host, request, records), StepEffects::default());
     }
     let tracked =
-        TrackedTask::of(&request, registry::traits(&request.module), records.secrets.clone());
+        TrackedTask::of(&request, registry::traits(&request.module), records.secrets.clone())
+            .map(|task| records.ledger.add_context(task));
     let Request {
         id,
         module,

@@ -198,6 +198,15 @@ impl Files<'_> {
         }))
     }
 
+    /// Names a directory's first entries for a message. Returns `None` if it is empty or missing.
+    pub(crate) fn summarise_entries(&mut self, path: &Path) -> Result<Option<String>, ModuleError> {
+        const MAX_NAMED_ENTRIES: usize = 3;
+        let mut names = self.list(path)?.unwrap_or_default();
+        let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
+        names.truncate(MAX_NAMED_ENTRIES);
+        Ok((!names.is_empty()).then(|| format!("{}{ellipsis}", names.join(", "))))
+    }
+
     /// Returns a directory's sorted raw entry names, or `None` if it does not exist.
     pub fn entry_names(&mut self, path: &Path) -> Result<Option<Vec<OsString>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };

@@ -1,10 +1,22 @@
 //! Opens and closes ports in firewalld's runtime and permanent configuration, through
 //! `firewall-cmd`.
 
-use super::{AcceptRule, Firewall, OpenPorts, PortState};
+use super::changes::Edit;
+use super::rules::{Filter, Network, Removal, Rule, Ruleset, Selector, Traffic};
+use super::zones::{Zone, parse_zones};
+use super::{Firewall, OpenPorts};
 use crate::Command;
-use protocol::outcome::ModuleError;
-use std::collections::BTreeSet;
+use crate::formats::shell::split_words;
+use protocol::outcome::{Failure, ModuleError};
+
+/// Zones that Docker and libvirt create for the host's own containers and guests.
+const GUEST_ZONES: [&str; 3] = ["docker", "libvirt", "libvirt-routed"];
+const SERVICE_DIRECTORIES: [&str; 2] = ["/etc/firewalld/services", "/usr/lib/firewalld/services"];
+/// Ends a loop of services that include each other.
+const MAX_INCLUDE_DEPTH: usize = 8;
+
+/// Returns the connections that a firewalld service allows, given its name.
+type ServiceLookup<'a> = &'a dyn Fn(&str) -> Vec<Traffic>;
 
 /// Returns true if `firewall-cmd` is installed and the firewalld daemon is running.
 pub(super) fn is_firewalld_running() -> bool {
@@ -18,138 +30,247 @@ pub(super) fn is_firewalld_running() -> bool {
 }
 
 impl Firewall<'_> {
-    pub(super) fn observe_firewalld(
-        &mut self,
-        port_ranges: &[OpenPorts],
-        zone: Option<&str>,
-    ) -> Result<Vec<PortState>, ModuleError> {
-        let runtime = self.query_firewalld_ports(port_ranges, zone, false)?;
-        let permanent = self.query_firewalld_ports(port_ranges, zone, true)?;
-        Ok(runtime
-            .into_iter()
-            .zip(permanent)
-            .map(|(open, permanent)| PortState { open, permanent })
-            .collect())
+    pub(super) fn read_firewalld(&mut self, zone: Option<&str>) -> Result<Ruleset, ModuleError> {
+        // Each `firewall-cmd` call takes about a third of a second, so all zones are listed at once.
+        let running = parse_zones(&self.query_firewalld(&["--list-all-zones"])?);
+        let saved = parse_zones(&self.query_firewalld(&["--permanent", "--list-all-zones"])?);
+        let name = match zone {
+            Some(name) => name.to_owned(),
+            None => self.query_firewalld(&["--get-default-zone"])?.trim().to_owned(),
+        };
+        if running.iter().all(|zone| zone.name != name) {
+            let failure = Failure::new(format!("firewalld has no zone `{name}`"));
+            return Err(self.host.defer_failure(failure));
+        }
+        let filter = |zones: &[Zone]| zone_filter(zones, &name, &|name| read_service(name, 0));
+        Ok(Ruleset { running: vec![filter(&running)], saved: vec![filter(&saved)] })
     }
 
-    /// Returns, for each port range, whether it is in the runtime configuration, or in the
-    /// permanent one if `permanent` is true.
-    fn query_firewalld_ports(
-        &mut self,
-        port_ranges: &[OpenPorts],
-        zone: Option<&str>,
-        permanent: bool,
-    ) -> Result<Vec<bool>, ModuleError> {
-        let mut query = |option: String| {
-            let argv = firewall_cmd_argv(zone, permanent).into_iter().chain([option]);
-            self.host.query(&Command {
-                environment: vec![("LC_ALL".into(), "C".into())],
-                ..Command::new(argv)
-            })
-        };
-        let ports = if port_ranges.iter().any(|o| o.source.is_none()) {
-            parse_port_list(
-                &query("--list-ports".into())?
-                    .require_success("cannot list firewalld's ports")?
-                    .stdout_text(),
-            )
-        } else {
-            Vec::new()
-        };
-        // List all rules in one query, because each `firewall-cmd` call takes about a third of a
-        // second.
-        let rules = if port_ranges.iter().any(|o| o.source.is_some()) {
-            let listed = query("--list-rich-rules".into())?
-                .require_success("cannot list firewalld's rules")?
-                .stdout_text();
-            listed.lines().map(sorted_rule_words).collect()
-        } else {
-            BTreeSet::new()
-        };
-        let is_open = |port_range: &OpenPorts| match &port_range.source {
-            None => port_range.is_accepted_by(&ports),
-            Some(_) => rules.contains(&sorted_rule_words(&rich_rule(port_range))),
-        };
-        Ok(port_ranges.iter().map(is_open).collect())
+    fn query_firewalld(&mut self, options: &[&str]) -> Result<String, ModuleError> {
+        // A plan does not change firewalld, so its tasks can share the answers.
+        let output = self.host.query_cached(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new(["firewall-cmd"].iter().chain(options).copied())
+        })?;
+        let error_context = "cannot read the firewall's rules with `firewall-cmd`";
+        Ok(self.host.require_answer(output, error_context)?.stdout_text())
     }
 
     pub(super) fn change_firewalld(
         &mut self,
-        pending: &[(OpenPorts, PortState)],
-        open: bool,
-        permanent: bool,
+        before: &Ruleset,
+        edits: &[Edit],
         zone: Option<&str>,
     ) -> Result<(), ModuleError> {
-        let verb = if open { "add" } else { "remove" };
-        for is_permanent_pass in [false, true] {
-            let differs = |s: &PortState| {
-                if is_permanent_pass { permanent && s.permanent != open } else { s.open != open }
-            };
-            let options: Vec<String> = pending
-                .iter()
-                .filter(|(_, state)| differs(state))
-                .map(|(o, _)| match &o.source {
-                    None => format!("--{verb}-port={}/{}", o.format_ports('-'), o.protocol),
-                    Some(_) => format!("--{verb}-rich-rule={}", rich_rule(o)),
-                })
-                .collect();
+        for (open, permanent) in [(true, false), (true, true), (false, false), (false, true)] {
+            let filters = if permanent { &before.saved } else { &before.running };
+            let is_selected =
+                |edit: &&Edit| Some(open) == if permanent { edit.saved } else { edit.running };
+            let mut options = Vec::new();
+            for Edit { ports, .. } in edits.iter().filter(is_selected) {
+                let port = format!("{}/{}", ports.format_ports('-'), ports.protocol);
+                if open {
+                    options.push(match &ports.source {
+                        None => format!("--add-port={port}"),
+                        Some(source) => format!("--add-rich-rule={}", rich_rule(ports, source)),
+                    });
+                    continue;
+                }
+                for rule in filters.iter().flat_map(|f| f.removable_rules(&ports.traffic())) {
+                    options.push(match &rule.removal {
+                        Removal::Whole(text) => format!("--remove-rich-rule={}", text.concat()),
+                        _ => format!("--remove-port={port}"),
+                    });
+                }
+            }
             if !options.is_empty() {
-                let error_context =
-                    format!("firewalld cannot {} ports", if open { "open" } else { "close" });
-                self.run_change(
-                    firewall_cmd_argv(zone, is_permanent_pass).into_iter().chain(options),
-                    &error_context,
-                )?;
+                let mut argv = vec!["firewall-cmd".to_string()];
+                argv.extend(permanent.then(|| "--permanent".to_string()));
+                argv.extend(zone.map(|zone| format!("--zone={zone}")));
+                argv.extend(options);
+                let verb = if open { "open" } else { "close" };
+                self.run_change(argv, &format!("firewalld cannot {verb} ports"))?;
             }
         }
         Ok(())
     }
 }
 
-fn firewall_cmd_argv(zone: Option<&str>, permanent: bool) -> Vec<String> {
-    let mut argv = vec!["firewall-cmd".to_string()];
-    argv.extend(permanent.then(|| "--permanent".to_string()));
-    argv.extend(zone.map(|z| format!("--zone={z}")));
-    argv
-}
-
-fn rich_rule(port_range: &OpenPorts) -> String {
-    let family = if port_range.is_source_ipv6() == Some(true) { "ipv6" } else { "ipv4" };
-    let source = port_range.source.as_deref().unwrap_or_default();
+fn rich_rule(ports: &OpenPorts, source: &str) -> String {
     format!(
-        r#"rule family="{family}" source address="{source}" port port="{}" protocol="{}" accept"#,
-        port_range.format_ports('-'),
-        port_range.protocol
+        r#"rule family="{}" source address="{source}" port port="{}" protocol="{}" accept"#,
+        if source.contains(':') { "ipv6" } else { "ipv4" },
+        ports.format_ports('-'),
+        ports.protocol
     )
 }
 
-/// Returns the sorted words of a rich rule for comparison, since their order is insignificant
-/// (firewalld.richlanguage(5)).
-fn sorted_rule_words(rule: &str) -> Vec<String> {
-    let mut words: Vec<String> = rule.split_whitespace().map(str::to_owned).collect();
-    words.sort();
-    words
+/// Returns the rules of the zone `name`, after the ways in which other zones bypass it.
+fn zone_filter(zones: &[Zone], name: &str, services: ServiceLookup<'_>) -> Filter {
+    let mut rules = Vec::new();
+    for zone in zones.iter().filter(|z| z.name != name && !GUEST_ZONES.contains(&z.name.as_str())) {
+        let source = |text: &String| Network::parse(text).map_or(Traffic::ALL, Traffic::of_source);
+        let mut members: Vec<Traffic> = zone.values("sources").iter().map(source).collect();
+        members.extend(zone.values("interfaces").iter().any(|i| i != "lo").then_some(Traffic::ALL));
+        if members.is_empty() {
+            continue;
+        }
+        for rule in zone_rules(zone, services).into_iter().filter(|rule| rule.accepts) {
+            let matches = members.iter().filter_map(|member| member.intersection(&rule.traffic));
+            rules.extend(matches.map(|traffic| Rule {
+                traffic,
+                is_conditional: true,
+                ..rule.clone()
+            }));
+        }
+    }
+    let zone = zones.iter().filter(|zone| zone.name == name);
+    rules.extend(zone.flat_map(|zone| zone_rules(zone, services)));
+    Filter { name: Vec::new(), scope: Traffic::ALL, rules }
 }
 
-/// Parses a port list such as `22/tcp 46656-46658/tcp`.
-fn parse_port_list(text: &str) -> Vec<AcceptRule> {
-    let port_ranges = text.split_whitespace().filter_map(|word| OpenPorts::parse(word, None).ok());
-    port_ranges
-        .map(|o| AcceptRule { first: o.first, last: o.last, protocol: o.protocol, source: None })
-        .collect()
+/// Returns a zone's rules in the order in which firewalld applies them.
+fn zone_rules(zone: &Zone, services: ServiceLookup<'_>) -> Vec<Rule> {
+    let describe = |setting: String| format!("the {setting} of the firewalld zone {}", zone.name);
+    let mut rules: Vec<(i32, Rule)> = Vec::new();
+    for text in zone.values("rich rules") {
+        let Some((priority, selector, accepts)) = parse_rich_rule(text, services) else { continue };
+        // A positive priority puts a rule after all ports, so it cannot block them.
+        if accepts || priority <= 0 {
+            let description = describe(format!("rich rule `{text}`"));
+            let parsed = selector.to_rules(accepts, &description, std::slice::from_ref(text));
+            rules.extend(parsed.into_iter().map(|rule| (priority, rule)));
+        }
+    }
+    for text in zone.values("ports") {
+        let Ok(ports) = OpenPorts::parse(text, None) else { continue };
+        let rule = Rule::accepting(ports.traffic(), describe(format!("port {text}")));
+        rules.push((0, Rule { removal: Removal::AnyPart, ..rule }));
+    }
+    for name in zone.values("services") {
+        // A service may be limited to a destination, and is no substitute for a declared port.
+        let selector = Selector { alternatives: services(name), is_conditional: true };
+        let parsed = selector.to_rules(true, &describe(format!("service {name}")), &[]);
+        rules.extend(parsed.into_iter().map(|rule| (0, rule)));
+    }
+    for name in zone.values("protocols") {
+        let description = describe(format!("protocol {name}"));
+        rules.push((0, Rule::accepting(Traffic::of_protocol(name), description)));
+    }
+    if zone.values("target") == ["ACCEPT"] {
+        rules.push((i32::MAX, Rule::accepting(Traffic::ALL, describe("target ACCEPT".into()))));
+    }
+    rules.sort_by_key(|(priority, rule)| (*priority, rule.accepts));
+    rules.into_iter().map(|(_, rule)| rule).collect()
+}
+
+/// Parses a rule of firewalld.richlanguage(5) into its priority, its conditions and whether it
+/// accepts. Returns `None` if it neither accepts nor blocks connections.
+fn parse_rich_rule(text: &str, services: ServiceLookup<'_>) -> Option<(i32, Selector, bool)> {
+    let (mut priority, mut selector, mut accepts) = (0, Selector::all(), None);
+    let words = split_words(text).ok()?;
+    let mut element = "";
+    for word in &words {
+        let Some((attribute, value)) = word.split_once('=') else {
+            element = word;
+            match element {
+                "accept" => accepts = Some(true),
+                "reject" | "drop" => accepts = Some(false),
+                "icmp-type" => return None,
+                "rule" | "source" | "port" | "service" | "protocol" => {}
+                "log" | "nflog" | "audit" | "limit" => {}
+                _ => selector.is_conditional = true,
+            }
+            continue;
+        };
+        let source = |network| vec![Traffic::of_source(network)];
+        match (element, attribute) {
+            ("rule", "priority") => priority = value.parse().ok()?,
+            ("rule", "family") if value == "ipv6" => {
+                selector.require(Some(source(Network::ALL_IPV6)))
+            }
+            ("rule", "family") => selector.require(Some(source(Network::ALL_IPV4))),
+            // This is not understood for an ipset or a MAC address.
+            ("source", _) => selector.require(Network::parse(value).map(source)),
+            ("port", "port") => selector.require(Traffic::of_ports(value).map(|ports| vec![ports])),
+            ("port", "protocol") | ("protocol", "value") => {
+                selector.require(Some(vec![Traffic::of_protocol(value)]));
+            }
+            ("service", "name") => {
+                selector.require(Some(services(value)));
+                selector.is_conditional = true;
+            }
+            _ => {}
+        }
+    }
+    Some((priority, selector, accepts?))
+}
+
+/// Reads a service's ports from its file. Asking `firewall-cmd` would take one call per service.
+fn read_service(name: &str, depth: usize) -> Vec<Traffic> {
+    let read = |directory| std::fs::read_to_string(format!("{directory}/{name}.xml")).ok();
+    match SERVICE_DIRECTORIES.into_iter().find_map(read) {
+        Some(xml) if depth < MAX_INCLUDE_DEPTH => {
+            parse_service(&xml, &|included| read_service(included, depth + 1))
+        }
+        // An unknown service may open anything.
+        _ => vec![Traffic::ALL],
+    }
+}
+
+/// Parses a file in the format of firewalld.service(5).
+fn parse_service(xml: &str, services: ServiceLookup<'_>) -> Vec<Traffic> {
+    let parse_tag = |tag: &str| {
+        let words = split_words(tag.split('>').next()?.trim_end_matches('/')).ok()?;
+        let attribute =
+            |name: &str| words.iter().find_map(|w| w.strip_prefix(name)?.strip_prefix('='));
+        match words.first()?.as_str() {
+            "port" => Traffic::of_ports(attribute("port")?)?
+                .intersection(&Traffic::of_protocol(attribute("protocol")?))
+                .map(|traffic| vec![traffic]),
+            "protocol" => Some(vec![Traffic::of_protocol(attribute("value")?)]),
+            "include" => Some(services(attribute("service")?)),
+            _ => None,
+        }
+    };
+    xml.split('<').filter_map(parse_tag).flatten().collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::firewall::rules::tests::{accepting, traffic};
+
+    const ZONES: &str = "docker (active)\n  target: ACCEPT\n  interfaces: docker0\n\n\
+        public (default, active)\n  target: default\n  services: ssh\n  ports: 46656-46658/tcp 53/udp\n  rich rules: \n\
+        \trule family=\"ipv4\" source address=\"10.0.0.0/8\" port port=\"80\" protocol=\"tcp\" accept\n\
+        \trule family=\"ipv4\" source NOT address=\"10.0.0.0/8\" port port=\"81\" protocol=\"tcp\" accept\n\
+        \trule port port=\"53\" protocol=\"udp\" reject\n\n\
+        trusted (active)\n  target: ACCEPT\n  sources: 192.168.0.0/16\n\n\
+        work\n  ports: 80/tcp\n";
 
     #[test]
-    fn ports_and_rules() {
-        let rules = parse_port_list("22/tcp 46656-46658/tcp 53/udp\n");
-        assert_eq!(rules.len(), 3);
-        assert!(OpenPorts::parse("46657", None).unwrap().is_accepted_by(&rules));
+    fn zones_are_read_with_their_services_and_rich_rules() {
+        let ssh = "<?xml version=\"1.0\"?>\n<service>\n  <short>It's SSH</short>\n  <port protocol=\"tcp\" port=\"22\"/>\n</service>";
+        let filter =
+            zone_filter(&parse_zones(ZONES), "public", &|_| parse_service(ssh, &|_| Vec::new()));
+        let lacks = |name| filter.lacks_rule_for(&traffic(name));
+        assert!(!lacks("46657") && !lacks("80 from 10.0.0.0/8"));
+        assert!(lacks("22") && lacks("80") && lacks("81 from 10.0.0.0/8") && lacks("53/udp"));
         assert_eq!(
-            rich_rule(&OpenPorts::parse("80-81", Some("fd00::/8")).unwrap()),
+            accepting(&filter, "22"),
+            [
+                "the target ACCEPT of the firewalld zone trusted",
+                "the service ssh of the firewalld zone public"
+            ]
+        );
+        assert_eq!(accepting(&filter, "80 from 172.16.0.1"), [""; 0]);
+    }
+
+    #[test]
+    fn rich_rules_name_their_address_family() {
+        assert_eq!(
+            rich_rule(&OpenPorts::parse("80-81", None).unwrap(), "fd00::/8"),
             r#"rule family="ipv6" source address="fd00::/8" port port="80-81" protocol="tcp" accept"#
         );
     }

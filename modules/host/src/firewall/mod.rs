@@ -1,16 +1,20 @@
 //! Opens and closes ports in the host's active firewall: firewalld, ufw, nftables or iptables.
 
+mod access;
+mod changes;
 mod firewalld;
 mod iptables;
 mod nftables;
+mod nftables_json;
 mod planned;
 pub mod published;
+mod rules;
 mod ufw;
 pub mod zones;
 
 use super::{Command, Host, Output};
-use protocol::change::{Action, Change};
-use protocol::outcome::{Failure, ModuleError};
+use crate::files::{Content, DesiredPath, Entry, encoding};
+use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::fmt;
 use std::net::IpAddr;
@@ -18,8 +22,12 @@ use std::path::Path;
 
 #[doc(hidden)]
 pub use crate::compat::firewall::*;
+#[doc(hidden)]
+pub use access::PortAccess;
+pub(crate) use access::{Claimant, PortClaim};
+pub(crate) use changes::Edit;
 
-const KIND: &str = "port";
+pub(crate) const KIND: &str = "port";
 
 /// A firewall implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,6 +48,14 @@ impl Backend {
             Backend::Nftables => "nftables",
             Backend::Iptables => "iptables",
         }
+    }
+
+    /// Returns the firewall that a task's `backend` argument or the undo data names.
+    pub(crate) fn from_name(name: &str) -> Option<Backend> {
+        let name = if name == "nft" { "nftables" } else { name };
+        [Backend::Firewalld, Backend::Ufw, Backend::Nftables, Backend::Iptables]
+            .into_iter()
+            .find(|backend| backend.name() == name)
     }
 }
 
@@ -90,6 +106,19 @@ impl OpenPorts {
         Ok(OpenPorts { first, last, protocol, source })
     }
 
+    /// Parses the name of a `port` resource, such as `22/tcp from 10.0.0.0/8`.
+    pub(crate) fn from_name(name: &str) -> Result<OpenPorts, String> {
+        match name.split_once(" from ") {
+            Some((ports, source)) => OpenPorts::parse(ports, Some(source)),
+            None => OpenPorts::parse(name, None),
+        }
+    }
+
+    /// Returns true if both have a port in common, whatever their sources.
+    pub(crate) fn overlaps(&self, other: &OpenPorts) -> bool {
+        self.protocol == other.protocol && self.first <= other.last && other.first <= self.last
+    }
+
     /// Formats the port, or the range with `separator` between its bounds.
     fn format_ports(&self, separator: char) -> String {
         if self.first == self.last {
@@ -97,23 +126,6 @@ impl OpenPorts {
         } else {
             format!("{}{separator}{}", self.first, self.last)
         }
-    }
-
-    /// Returns whether the source is IPv6, or `None` if any source is allowed.
-    fn is_source_ipv6(&self) -> Option<bool> {
-        self.source.as_ref().map(|s| s.contains(':'))
-    }
-
-    /// Returns true if the rules together accept every port of this range, for its protocol and
-    /// source.
-    fn is_accepted_by(&self, rules: &[AcceptRule]) -> bool {
-        let applies = |r: &&AcceptRule| {
-            (r.protocol == self.protocol || r.protocol == "any")
-                && (r.source.is_none() || r.source == self.source)
-        };
-        let rules: Vec<&AcceptRule> = rules.iter().filter(applies).collect();
-        (self.first..=self.last)
-            .all(|port| rules.iter().any(|r| (r.first..=r.last).contains(&port)))
     }
 }
 
@@ -137,16 +149,6 @@ fn normalise_network(text: &str) -> Result<String, String> {
         l if l == max_prefix_length => Ok(address.to_string()),
         l => Ok(format!("{address}/{l}")),
     }
-}
-
-/// A firewall rule that accepts a port range.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct AcceptRule {
-    first: u16,
-    last: u16,
-    /// The protocol, or `any` for all protocols.
-    protocol: String,
-    source: Option<String>,
 }
 
 /// The runtime and permanent state of a port range.
@@ -182,12 +184,13 @@ impl Firewall<'_> {
         if self.ufw_enabled()? {
             return Ok(Some(Backend::Ufw));
         }
-        if self.is_nftables_filtering()? {
+        if !self.running_chains()?.is_empty() {
             return Ok(Some(Backend::Nftables));
         }
-        if self.is_iptables_filtering()? {
+        if self.input_rules("iptables")?.is_some() || self.input_rules("ip6tables")?.is_some() {
             return Ok(Some(Backend::Iptables));
         }
+        self.require_known_ruleset()?;
         let overlay = self.host.overlay();
         let planned = overlay.states_of(super::packages::PACKAGE_KIND).find(|(name, state)| {
             ["firewalld", "ufw", "nftables", "iptables-persistent"].contains(name)
@@ -210,96 +213,10 @@ impl Firewall<'_> {
         permanent: bool,
         zone: Option<&str>,
     ) -> Result<(), ModuleError> {
-        let states = self.observe(backend, port_ranges, zone)?;
-        let mut pending = Vec::new();
-        for (port_range, state) in port_ranges.iter().zip(states) {
-            self.host.declare_resource(KIND, port_range.to_string(), !open);
-            if state.open == open && (!permanent || state.permanent == open) {
-                continue;
-            }
-            if backend == Backend::Nftables && !open && permanent && state.permanent {
-                self.require_own_saved_rule(port_range)?;
-            }
-            let action = if open && !state.open {
-                Action::Create
-            } else if open {
-                Action::Update
-            } else {
-                Action::Delete
-            };
-            let mut change = Change::new(action, KIND, port_range.to_string());
-            if state.open != open {
-                change = change.field("open", state.open, open);
-            }
-            if permanent && state.permanent != open {
-                change = change.field("permanent", state.permanent, open);
-            }
-            self.host.before_port_change(&change, port_range, backend, zone);
-            self.host.record_change(change);
-            pending.push((port_range.clone(), state));
-        }
-        if pending.is_empty() {
-            return Ok(());
-        }
-        match backend {
-            Backend::Firewalld => self.change_firewalld(&pending, open, permanent, zone)?,
-            Backend::Ufw => self.change_ufw(&pending, open)?,
-            Backend::Nftables => self.change_nftables(&pending, open, permanent)?,
-            Backend::Iptables => self.change_iptables(&pending, open, permanent)?,
-        }
-        if !self.host.is_live() {
-            for (port_range, state) in &pending {
-                let after = Value::map([
-                    ("open", open.into()),
-                    ("permanent", (if permanent { open } else { state.permanent }).into()),
-                ]);
-                self.host.overlay().set_state(KIND, &overlay_key(backend, port_range, zone), after);
-            }
-            return Ok(());
-        }
-        let wanted: Vec<OpenPorts> = pending.into_iter().map(|(o, _)| o).collect();
-        let new_states = self.observe(backend, &wanted, zone)?;
-        match wanted
-            .iter()
-            .zip(new_states)
-            .find(|(_, s)| s.open != open || (permanent && s.permanent != open))
-        {
-            None => Ok(()),
-            Some((port_range, _)) => {
-                let failure = Failure::new(format!(
-                    "{port_range} did not converge: {} reported no error, but it is still {}",
-                    backend.name(),
-                    if open { "closed" } else { "open" }
-                ));
-                Err(failure.hint("another firewall rule on this host takes precedence").into())
-            }
-        }
-    }
-
-    /// Returns the runtime and permanent state of each port range, with the plan's earlier changes
-    /// applied.
-    fn observe(
-        &mut self,
-        backend: Backend,
-        port_ranges: &[OpenPorts],
-        zone: Option<&str>,
-    ) -> Result<Vec<PortState>, ModuleError> {
-        let observed = match backend {
-            Backend::Firewalld => self.observe_firewalld(port_ranges, zone)?,
-            Backend::Ufw => self.observe_ufw(port_ranges)?,
-            Backend::Nftables => self.observe_nftables(port_ranges)?,
-            Backend::Iptables => self.observe_iptables(port_ranges)?,
-        };
-        let with_planned_state = |(port_range, state): (&OpenPorts, PortState)| {
-            let Some(value) =
-                self.host.planned_state(KIND, &overlay_key(backend, port_range, zone))
-            else {
-                return state;
-            };
-            let flag = |name: &str| value.get(name).and_then(Value::as_bool).unwrap_or_default();
-            PortState { open: flag("open"), permanent: flag("permanent") }
-        };
-        Ok(port_ranges.iter().zip(observed).map(with_planned_state).collect())
+        let without_source = |rule: &OpenPorts| OpenPorts { source: None, ..rule.clone() };
+        let ports: Vec<OpenPorts> = port_ranges.iter().map(without_source).collect();
+        let rules = port_ranges;
+        self.converge_access(&PortAccess { backend, zone, ports: &ports, rules, open, permanent })
     }
 
     /// Runs a modifying command, except in a plan. Fails with the message `error_context` if its
@@ -335,7 +252,15 @@ impl Firewall<'_> {
     /// Reads a file as text. Returns an empty string if it is missing, or unknown in a plan.
     fn read_text(&mut self, path: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(path)).or_else(none_if_unknown)?;
-        Ok(String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned())
+        Ok(encoding::decode_lossless(&bytes.unwrap_or_default()))
+    }
+
+    /// Writes a file of saved rules. It holds the rules of all projects, so the ledger records it
+    /// for none of them.
+    fn write_shared_file(&mut self, path: &str, text: &str) -> Result<(), ModuleError> {
+        let entry = Some(Entry::File(Content::of(encoding::to_raw_bytes(text))));
+        let desired = DesiredPath { entry, follow: true, ..DesiredPath::default() };
+        self.host.untracked(|host| host.files().converge(Path::new(path), &desired)).map(drop)
     }
 }
 
@@ -346,11 +271,6 @@ fn none_if_unknown(error: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
         ModuleError::Unknown(_) => Ok(None),
         failed => Err(failed),
     }
-}
-
-/// Returns the key under which the overlay stores a port range's planned state.
-fn overlay_key(backend: Backend, port_range: &OpenPorts, zone: Option<&str>) -> String {
-    format!("{} {} {port_range}", backend.name(), zone.unwrap_or_default())
 }
 
 /// Returns true if `program` is in one of the standard `bin` or `sbin` directories.
@@ -386,20 +306,5 @@ mod tests {
             assert!(OpenPorts::parse(wrong, None).is_err(), "{wrong}");
         }
         assert!(OpenPorts::parse("22", Some("10.0.0.0/33")).is_err());
-    }
-
-    #[test]
-    fn covering() {
-        let rule = |first, last, source: Option<&str>| AcceptRule {
-            first,
-            last,
-            protocol: "tcp".into(),
-            source: source.map(str::to_string),
-        };
-        let opening = OpenPorts::parse("10-12", None).unwrap();
-        assert!(opening.is_accepted_by(&[rule(10, 11, None), rule(12, 12, None)]));
-        assert!(!opening.is_accepted_by(&[rule(10, 11, None)]));
-        assert!(!opening.is_accepted_by(&[rule(1, 99, Some("10.0.0.1"))]));
-        assert!(!OpenPorts::parse("10/udp", None).unwrap().is_accepted_by(&[rule(1, 99, None)]));
     }
 }

@@ -10,35 +10,14 @@ impl Firewall<'_> {
     /// accepts or may accept it.
     pub(crate) fn would_block_port(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
         let Ok(port_range) = OpenPorts::parse(&port.to_string(), None) else { return Ok(None) };
-        let planned_value = |firewall: &Self, kind: &str, name: &str| {
-            firewall.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned)
-        };
-        let is_ufw_enabled = planned_value(self, "firewall", "ufw state")
-            .map_or_else(|| self.ufw_enabled(), |state| Ok(state == "enabled"))?;
-        let policy = match planned_value(self, "firewall", "ufw incoming default") {
-            Some(policy) => policy,
-            None => {
-                match self
-                    .read_text("/etc/default/ufw")?
-                    .contains("DEFAULT_INPUT_POLICY=\"ACCEPT\"")
-                {
-                    true => "allow".into(),
-                    false => "deny".into(),
-                }
-            }
-        };
-        if is_ufw_enabled
-            && policy != "allow"
-            && !self.observe_ufw(std::slice::from_ref(&port_range))?.iter().all(|state| state.open)
-        {
+        if self.ufw_blocks_by_default()? && !self.ufw_accepts(&port_range)? {
             let is_allowed = self
                 .planned_rules("firewall rule")
                 .iter()
                 .any(|rule| ufw_rule_may_accept(rule, port));
             return Ok((!is_allowed).then_some(Backend::Ufw));
         }
-        if planned_value(self, "chain", "iptables -t filter INPUT policy").as_deref()
-            == Some("DROP")
+        if self.planned_value("chain", "iptables -t filter INPUT policy").as_deref() == Some("DROP")
         {
             let current_rules = self
                 .host
@@ -59,6 +38,30 @@ impl Firewall<'_> {
                 .then_some(Backend::Iptables));
         }
         Ok(None)
+    }
+
+    /// Returns true if ufw is enabled and blocks incoming traffic that no rule allows, once the
+    /// plan's earlier changes are made.
+    pub(super) fn ufw_blocks_by_default(&mut self) -> Result<bool, ModuleError> {
+        let is_enabled = match self.planned_value("firewall", "ufw state") {
+            Some(state) => state == "enabled",
+            None => self.ufw_enabled()?,
+        };
+        let allows = match self.planned_value("firewall", "ufw incoming default") {
+            Some(policy) => policy == "allow",
+            None => self.read_text("/etc/default/ufw")?.contains("DEFAULT_INPUT_POLICY=\"ACCEPT\""),
+        };
+        Ok(is_enabled && !allows)
+    }
+
+    /// Returns true if a ufw rule accepts any connection to these ports.
+    fn ufw_accepts(&mut self, ports: &OpenPorts) -> Result<bool, ModuleError> {
+        let filters = self.read_rules(Backend::Ufw, None)?.running;
+        Ok(filters.iter().any(|filter| !filter.accepting_rules(&ports.traffic()).is_empty()))
+    }
+
+    fn planned_value(&self, kind: &str, name: &str) -> Option<String> {
+        self.host.overlay.state(kind, name).and_then(Value::as_str).map(str::to_owned)
     }
 
     /// Returns the rules of a kind that this plan adds, as the plan displays them.

@@ -1,7 +1,7 @@
 //! Detects ports published by containers. Packets to them are forwarded to the container before the
 //! host's input rules apply.
 
-use super::{AcceptRule, OpenPorts, has_program};
+use super::{OpenPorts, has_program};
 use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;
@@ -30,20 +30,9 @@ impl Host {
         if !has_container_engine || !has_program("iptables") {
             return Ok(None);
         }
-        let output = self.query(&Command::new(["iptables", "-w", "-t", "nat", "-S"]))?;
-        let published = if output.success() {
-            parse_published_ports(&output.stdout_text())
-        } else {
-            Vec::new()
-        };
-        let is_published = |port_range: &&OpenPorts| {
-            let overlaps = |rule: &AcceptRule| {
-                rule.protocol == port_range.protocol
-                    && rule.first <= port_range.last
-                    && port_range.first <= rule.last
-            };
-            published.iter().any(overlaps)
-        };
+        let output = self.firewall().list_rules(&["iptables", "-w", "-t", "nat", "-S"])?;
+        let published = parse_published_ports(&output.stdout_text());
+        let is_published = |ports: &&OpenPorts| published.iter().any(|other| other.overlaps(ports));
         Ok(port_ranges.iter().find(is_published).map(ToString::to_string))
     }
 
@@ -60,7 +49,7 @@ impl Host {
 }
 
 /// Parses `iptables -t nat -S` into the ports that are forwarded to containers from other hosts.
-fn parse_published_ports(text: &str) -> Vec<AcceptRule> {
+fn parse_published_ports(text: &str) -> Vec<OpenPorts> {
     let mut rules = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("-A ")) {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -85,7 +74,7 @@ fn parse_published_ports(text: &str) -> Vec<AcceptRule> {
         if is_forwarding && is_container_chain && is_external {
             let range = |ports: &str| {
                 let (first, last) = ports.split_once(':').unwrap_or((ports, ports));
-                Some(AcceptRule {
+                Some(OpenPorts {
                     first: first.parse().ok()?,
                     last: last.parse().ok()?,
                     protocol: protocol.to_string(),

@@ -1,8 +1,11 @@
 //! Opens and closes ports in ufw. Rules are read from its rule files and changed with the `ufw`
 //! command.
 
-use super::{AcceptRule, Firewall, OpenPorts, PortState, normalise_network};
+use super::Firewall;
+use super::changes::Edit;
+use super::rules::{Filter, Network, Removal, Rule, Ruleset, Selector, Traffic};
 use protocol::outcome::ModuleError;
+use std::path::Path;
 
 impl Firewall<'_> {
     pub(super) fn ufw_enabled(&mut self) -> Result<bool, ModuleError> {
@@ -10,51 +13,55 @@ impl Firewall<'_> {
         Ok(text.lines().any(|l| l.trim().eq_ignore_ascii_case("enabled=yes")))
     }
 
-    pub(super) fn observe_ufw(
-        &mut self,
-        port_ranges: &[OpenPorts],
-    ) -> Result<Vec<PortState>, ModuleError> {
-        let mut text = self.read_text("/etc/ufw/user.rules")?;
-        text.push_str(&self.read_text("/etc/ufw/user6.rules")?);
-        let rules = parse_accept_rules(&text);
-        Ok(port_ranges
-            .iter()
-            .map(|o| o.is_accepted_by(&rules))
-            .map(|open| PortState { open, permanent: open })
-            .collect())
+    pub(super) fn read_ufw(&mut self) -> Result<Ruleset, ModuleError> {
+        let mut files = vec![("/etc/ufw/user.rules", Network::ALL_IPV4)];
+        let is_ipv6_on = |line: &str| line.trim().replace('"', "").eq_ignore_ascii_case("ipv6=yes");
+        if self.read_text("/etc/default/ufw")?.lines().any(is_ipv6_on)
+            && Path::new("/proc/sys/net/ipv6").exists()
+        {
+            files.push(("/etc/ufw/user6.rules", Network::ALL_IPV6));
+        }
+        let blocks_by_default = self.ufw_blocks_by_default()?;
+        let mut filters = Vec::new();
+        for (file, family) in files {
+            let mut rules = parse_rules(&self.read_text(file)?);
+            if !blocks_by_default {
+                let description = "ufw, which is disabled or allows incoming traffic by default";
+                rules.push(Rule::accepting(Traffic::ALL, description.into()));
+            }
+            filters.push(Filter { name: Vec::new(), scope: Traffic::of_source(family), rules });
+        }
+        Ok(Ruleset { running: filters.clone(), saved: filters })
     }
 
     pub(super) fn change_ufw(
         &mut self,
-        pending: &[(OpenPorts, PortState)],
-        open: bool,
+        before: &Ruleset,
+        edits: &[Edit],
     ) -> Result<(), ModuleError> {
-        for (port_range, _) in pending {
-            let mut argv = vec!["ufw".to_string()];
-            argv.extend((!open).then(|| "delete".to_string()));
-            argv.push("allow".into());
-            match &port_range.source {
-                None => {
-                    argv.push(format!("{}/{}", port_range.format_ports(':'), port_range.protocol))
-                }
-                Some(source) => {
-                    let arguments = [
-                        "proto",
-                        &port_range.protocol,
-                        "from",
-                        source,
-                        "to",
-                        "any",
-                        "port",
-                        &port_range.format_ports(':'),
-                    ];
-                    argv.extend(arguments.iter().map(|w| w.to_string()));
+        for Edit { ports, running, .. } in edits {
+            let range = ports.format_ports(':');
+            let source = ports.source.as_deref().unwrap_or("any");
+            let rule = ["proto", &ports.protocol, "from", source, "to", "any", "port", &range];
+            if *running == Some(true) {
+                let argv = ["ufw", "allow"].into_iter().chain(rule);
+                self.run_change(argv, &format!("ufw cannot open {ports}"))?;
+                continue;
+            }
+            // One command removes the rules of both address families.
+            let mut actions: Vec<&[String]> = Vec::new();
+            for found in before.running.iter().flat_map(|f| f.removable_rules(&ports.traffic())) {
+                if let Removal::Whole(action) = &found.removal
+                    && !actions.contains(&action.as_slice())
+                {
+                    actions.push(action);
                 }
             }
-            self.run_change(
-                argv,
-                &format!("ufw cannot {} {port_range}", if open { "open" } else { "close" }),
-            )?;
+            for action in actions {
+                let action = action.iter().map(String::as_str);
+                let argv = ["ufw", "delete"].into_iter().chain(action).chain(rule);
+                self.run_change(argv, &format!("ufw cannot close {ports}"))?;
+            }
         }
         Ok(())
     }
@@ -62,60 +69,82 @@ impl Firewall<'_> {
 
 /// Parses the lines of ufw's rule files that look like `### tuple ### allow tcp 46656:46658
 /// 0.0.0.0/0 any 10.0.0.0/8 in`.
-fn parse_accept_rules(text: &str) -> Vec<AcceptRule> {
-    let mut rules = Vec::new();
-    for line in text.lines() {
-        let Some(tuple) = line.strip_prefix("### tuple ### ") else { continue };
-        let words: Vec<&str> = tuple.split_whitespace().collect();
-        let [action, protocol, ports, to, _, from, ..] = words.as_slice() else { continue };
-        if !matches!(*action, "allow" | "limit")
-            || !matches!(*to, "0.0.0.0/0" | "::/0")
-            || words.last() == Some(&"out")
-        {
-            continue;
-        }
-        let source = match *from {
-            // Count a rule for any source only once, by its IPv4 entry.
-            "::/0" => continue,
-            "0.0.0.0/0" => None,
-            from => normalise_network(from).ok(),
-        };
-        for port in ports.split(',') {
-            let (first, last) = port.split_once(':').unwrap_or((port, port));
-            let (first, last) = if *ports == "any" { ("0", "65535") } else { (first, last) };
-            if let (Ok(first), Ok(last)) = (first.parse(), last.parse()) {
-                rules.push(AcceptRule {
-                    first,
-                    last,
-                    protocol: protocol.to_string(),
-                    source: source.clone(),
-                });
-            }
+fn parse_rules(text: &str) -> Vec<Rule> {
+    let tuples = text.lines().filter_map(|line| line.strip_prefix("### tuple ### "));
+    tuples.filter_map(parse_tuple).flatten().collect()
+}
+
+/// Returns `None` unless the tuple is a rule for incoming traffic.
+fn parse_tuple(tuple: &str) -> Option<Vec<Rule>> {
+    let words: Vec<&str> =
+        tuple.split_whitespace().filter(|w| !w.starts_with("comment=")).collect();
+    let [action, protocol, ports, to, source_ports, from, applications @ .., direction] =
+        words.as_slice()
+    else {
+        return None;
+    };
+    // The action may have a suffix, as in `allow_log`.
+    let action: Vec<String> = action.split('_').map(str::to_owned).collect();
+    let accepts = match action.first()?.as_str() {
+        "allow" | "limit" => true,
+        "deny" | "reject" => false,
+        _ => return None,
+    };
+    if !direction.starts_with("in") || *direction == "in_lo" {
+        return None;
+    }
+    let is_anywhere = |address: &str| matches!(address, "0.0.0.0/0" | "::/0");
+    let mut selector = Selector::all();
+    selector.is_conditional = !is_anywhere(to) || *source_ports != "any" || *direction != "in";
+    selector.require(Some(vec![Traffic::of_protocol(protocol)]));
+    if *ports != "any" {
+        selector.require(ports.split(',').map(Traffic::of_ports).collect());
+    }
+    if !is_anywhere(from) {
+        selector.require(Network::parse(from).map(|source| vec![Traffic::of_source(source)]));
+    }
+    let shown = |address| if is_anywhere(address) { "any" } else { address };
+    let mut text = action.join(" ");
+    text.extend(direction.strip_prefix("in_").map(|interface| format!(" in on {interface}")));
+    text.push_str(&format!(" from {} to {}", shown(*from), shown(*to)));
+    match applications.first().filter(|name| **name != "-") {
+        Some(name) => text.push_str(&format!(" app {}", name.replace("%20", " "))),
+        None => {
+            text.extend((*ports != "any").then(|| format!(" port {ports}")));
+            text.extend((*protocol != "any").then(|| format!(" proto {protocol}")));
         }
     }
-    rules
+    let handle = if applications.is_empty() { action.as_slice() } else { &[] };
+    Some(selector.to_rules(accepts, &format!("the ufw rule `{text}`"), handle))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::firewall::rules::tests::{accepting, traffic};
 
     #[test]
     fn rule_file() {
-        let rules = parse_accept_rules(
-            "*filter\n### tuple ### allow tcp 22 0.0.0.0/0 any 0.0.0.0/0 in\n-A ufw-user-input -p tcp --dport 22 -j ACCEPT\n\n### tuple ### allow any 9999 0.0.0.0/0 any 10.0.0.0/8 in comment=6162\n### tuple ### deny tcp 80 0.0.0.0/0 any 0.0.0.0/0 in\n### tuple ### limit tcp 46656:46658,80 0.0.0.0/0 any 0.0.0.0/0 in\n### tuple ### allow tcp 25 ::/0 any ::/0 in\n",
+        let rules = parse_rules(
+            "*filter\n### tuple ### allow tcp 22 0.0.0.0/0 any 0.0.0.0/0 OpenSSH - in\n\
+             -A ufw-user-input -p tcp --dport 22 -j ACCEPT\n\n\
+             ### tuple ### allow any 9999 0.0.0.0/0 any 10.0.0.0/8 in comment=6162\n\
+             ### tuple ### deny tcp 80 0.0.0.0/0 any 0.0.0.0/0 in\n\
+             ### tuple ### limit tcp 46656:46658,80 0.0.0.0/0 any 0.0.0.0/0 in\n\
+             ### tuple ### allow tcp 25 0.0.0.0/0 any 0.0.0.0/0 out comment=61\n\
+             ### tuple ### route:allow tcp 25 0.0.0.0/0 any 0.0.0.0/0 in\n\
+             ### tuple ### allow_log tcp 26 0.0.0.0/0 any 0.0.0.0/0 in_eth1\n",
         );
-        let shown: Vec<_> = rules
-            .iter()
-            .map(|r| (r.first, r.last, r.protocol.as_str(), r.source.as_deref()))
-            .collect();
+        let filter =
+            Filter { name: Vec::new(), scope: Traffic::of_source(Network::ALL_IPV4), rules };
+        let lacks = |name| filter.lacks_rule_for(&traffic(name));
+        assert!(!lacks("22") && !lacks("9999/udp from 10.0.0.0/8") && !lacks("46657"));
+        assert!(lacks("80") && lacks("25") && lacks("26"));
         assert_eq!(
-            shown,
+            accepting(&filter, "1-100"),
             [
-                (22, 22, "tcp", None),
-                (9999, 9999, "any", Some("10.0.0.0/8")),
-                (46656, 46658, "tcp", None),
-                (80, 80, "tcp", None)
+                "the ufw rule `allow from any to any app OpenSSH`",
+                "the ufw rule `allow log in on eth1 from any to any port 26 proto tcp`"
             ]
         );
     }

@@ -70,10 +70,43 @@ impl Host {
     }
 }
 
+/// A firewalld zone, as `firewall-cmd` lists it.
+pub(super) struct Zone {
+    pub(super) name: String,
+    /// The label of each setting, such as `ports`, and its values.
+    settings: Vec<(String, Vec<String>)>,
+}
+
+impl Zone {
+    pub(super) fn values(&self, label: &str) -> &[String] {
+        let setting = self.settings.iter().find(|(other, _)| other == label);
+        setting.map_or(&[], |(_, values)| values.as_slice())
+    }
+}
+
+/// Parses the output of `firewall-cmd --list-all-zones`.
+pub(super) fn parse_zones(text: &str) -> Vec<Zone> {
+    let mut zones: Vec<Zone> = Vec::new();
+    for line in text.lines().filter(|line| !line.trim().is_empty()) {
+        if !line.starts_with([' ', '\t']) {
+            let name = line.split(' ').next().unwrap_or_default().to_owned();
+            zones.push(Zone { name, settings: Vec::new() });
+            continue;
+        }
+        let Some(Zone { settings, .. }) = zones.last_mut() else { continue };
+        if line.starts_with('\t') {
+            settings.last_mut().into_iter().for_each(|(_, values)| values.push(line.trim().into()));
+        } else if let Some((label, rest)) = line.trim().split_once(':') {
+            settings.push((label.into(), rest.split_whitespace().map(String::from).collect()));
+        }
+    }
+    zones
+}
+
 /// One setting of a firewalld zone: the zone, the kind of setting and its value.
 type ZoneEntry = (String, &'static str, String);
 
-/// Parses the output of `firewall-cmd --list-all-zones`.
+/// Returns the settings in the output of `firewall-cmd --list-all-zones` that can be restored.
 fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
     let kinds = [
         ("services", "service"),
@@ -83,20 +116,11 @@ fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
         ("source-ports", "source-port"),
         ("rich rules", "rich-rule"),
     ];
-    let (mut found, mut zone, mut kind) = (BTreeSet::new(), "", None);
-    for line in text.lines() {
-        let mut values: Vec<&str> = Vec::new();
-        if !line.starts_with([' ', '\t']) {
-            zone = line.split(' ').next().unwrap_or_default();
-        } else if line.starts_with('\t') {
-            values.push(line.trim());
-        } else if let Some((name, rest)) = line.trim().split_once(':') {
-            kind = kinds.iter().find(|(plural, _)| *plural == name).map(|(_, singular)| *singular);
-            values.extend(rest.split_whitespace());
+    let mut found = BTreeSet::new();
+    for zone in parse_zones(text) {
+        for (label, kind) in kinds {
+            found.extend(zone.values(label).iter().map(|v| (zone.name.clone(), kind, v.clone())));
         }
-        found.extend(kind.into_iter().flat_map(|kind| {
-            values.iter().map(move |value| (zone.to_string(), kind, value.to_string()))
-        }));
     }
     found
 }

@@ -4,6 +4,7 @@ use super::model::{
     Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceId,
     ResourceRecord, TaskRecord, TaskStatus,
 };
+use super::policy;
 use super::queries::RunReport;
 use super::skipped::{RecordedTask, file_of};
 use super::tracker::{Declaration, Finding};
@@ -311,6 +312,9 @@ fn update_entry(
     if is_first && entry.absent {
         *entry = ResourceRecord { origin, ..ResourceRecord::default() };
     }
+    if !finding.existed && !finding.absent && policy::is_always_declared(&finding.kind) {
+        entry.origin = Origin::Created;
+    }
     if finding.sets_content || !finding.existed {
         // A task that only visits a file does not make it removable.
         entry.removal = finding.removal;
@@ -365,10 +369,15 @@ fn build_task_record(
     let is_placeholder = |claim: &Claim| {
         is_unlocated_edit(claim) && predecessor.version1_resources.is_some() && !has_no_claims
     };
+    let is_withdrawn = |claim: &Claim| {
+        !declaration.failed
+            && matches!(&claim.id, ResourceId::Named { kind, .. } if policy::is_always_declared(kind))
+    };
     let is_kept = |claim: &&Claim| {
         (claim.incidental || has_no_claims || is_same && claim.id.is_named())
             && claim.id.container().is_none()
             && !is_placeholder(claim)
+            && !is_withdrawn(claim)
     };
     let inherited_claims =
         predecessor.claims.iter().filter(is_kept).filter(|claim| !reported.contains(&claim.id));

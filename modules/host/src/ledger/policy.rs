@@ -24,8 +24,14 @@ pub(super) fn state_argument(args: &Map) -> Option<&str> {
     args.get("state")?.as_str()
 }
 
-fn bool_argument(args: &Map, name: &str) -> Option<bool> {
+pub(super) fn bool_argument(args: &Map, name: &str) -> Option<bool> {
     bool::from_value(args.get(name)?).ok()
+}
+
+/// Returns true for kinds that their module declares in every successful run, and that belong to
+/// whoever added them last.
+pub(super) fn is_always_declared(kind: &str) -> bool {
+    matches!(kind, "mount" | "port")
 }
 
 /// Returns true for kinds that commands and packages commonly change, and that are quick to

@@ -94,6 +94,7 @@ impl Orphan {
 
     /// Orders removals so that nothing is removed while another orphan still needs it.
     fn removal_order(&self) -> (u8, std::cmp::Reverse<usize>) {
+        let depth = |path: &Path| path.components().count();
         let phase = match (self.entry.kind.as_str(), self.id.path()) {
             (_, Some(path))
                 if super::removal::unit_name(&path).is_some() && self.entry.kind != "directory" =>
@@ -109,7 +110,11 @@ impl Orphan {
             _ if self.id.container().is_some() => 3,
             (CRONTAB_KIND, _) => 4,
             ("user", _) => 5,
-            ("directory", Some(path)) => return (7, std::cmp::Reverse(path.components().count())),
+            // A mount follows its content, and precedes its mount point.
+            ("directory", Some(path)) => return (7, std::cmp::Reverse(2 * depth(&path))),
+            ("mount", _) => {
+                return (7, std::cmp::Reverse(2 * depth(Path::new(&self.change_name)) + 1));
+            }
             (_, Some(_)) => 6,
             ("group", _) => 8,
             ("package", _) => 9,
@@ -456,6 +461,12 @@ impl OrphanSearch<'_> {
         match entry.kind.as_str() {
             "user" | "group" | CRONTAB_KIND => None,
             "package" if traits.installs_packages => package_retention(host, entry, task),
+            "mount" if task.module == "mount" && task.args.is_some() => {
+                let mut deployments = self.ledger.deployments.iter();
+                deployments
+                    .find_map(|other| super::mount_removal::task_that_uses(other, &entry.name))
+                    .map(|name| Retention::temporary(format!("the task `{name}` relies on it")))
+            }
             _ if id.is_named() && traits.prune_argument.is_none() => cannot_undo(),
             _ if id.is_named() => task.args.is_none().then(|| {
                 Retention::permanent("its arguments are secret, so they were not recorded")

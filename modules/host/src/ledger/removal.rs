@@ -1,22 +1,21 @@
 //! Removes orphans, unless they have changed since the project recorded them.
 
-use super::compare;
 use super::model::{CRONTAB_KIND, RemovalPolicy, ResourceId};
 use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
+use super::{compare, mount_removal, policy};
 use crate::Host;
 use crate::accounts::parse_group;
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
+use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-const CHANGED_REASON: &str = "it was changed since the last apply";
-/// The maximum number of entries to list when a non-empty directory is kept.
-const MAX_NAMED_ENTRIES: usize = 3;
+pub(super) const CHANGED_REASON: &str = "it was changed since the last apply";
 const UNIT_DIRECTORIES: [&str; 4] = [
     "/etc/systemd/system",
     "/lib/systemd/system",
@@ -30,6 +29,10 @@ pub(super) enum RemovalStep {
     Keep(Retention),
     /// Check a path or part against its record, and remove it.
     Delete,
+    /// Remove a rule of the `firewall` module.
+    RemovePort,
+    /// Check a mount against its task, and remove it.
+    RemoveMount,
     /// Run this module.
     Run(String, Map),
     /// Another step removes it.
@@ -69,6 +72,8 @@ pub(super) fn prepare(
             )),
             (None, "user") => prepare_user(host, orphan)?,
             (None, "group") => prepare_group(host, orphan)?,
+            (None, "port") => RemovalStep::RemovePort,
+            (None, "mount") => RemovalStep::RemoveMount,
             (None, kind) if kind != CRONTAB_KIND && orphan.id.is_named() => {
                 prepare_module_removal(host, modules, orphan, orphans)
             }
@@ -168,20 +173,6 @@ fn prepare_module_removal(
         )));
     };
     args.insert(name.into(), value.into());
-    if module == "firewall" {
-        // The task may have opened more ports than this one.
-        let (port, source) = orphan
-            .change_name
-            .split_once(" from ")
-            .map_or((&*orphan.change_name, None), |(port, from)| (port, Some(from)));
-        args.retain(|name, _| {
-            !matches!(name.as_str(), Some("port" | "ports" | "source" | "sources"))
-        });
-        args.extend([
-            ("ports".into(), Value::list([port.into()])),
-            ("sources".into(), Value::list(source.map(Value::str))),
-        ]);
-    }
     let is_removable = |change: &Change| {
         orphans.iter().any(|orphan| orphan.retention.is_none() && orphan.change_name == change.name)
     };
@@ -249,6 +240,8 @@ pub(super) fn perform(
     match step {
         RemovalStep::Keep(retention) => Ok(Some(retention.clone())),
         RemovalStep::RemovedByOtherStep => Ok(None),
+        RemovalStep::RemovePort => remove_port(host, orphan).map(|()| None),
+        RemovalStep::RemoveMount => mount_removal::remove(host, orphan),
         RemovalStep::Run(module, args) => {
             if let Some(user) = orphan.user().filter(|_| host.has_program("crontab"))
                 && host
@@ -265,6 +258,20 @@ pub(super) fn perform(
             None => remove_crontab(host, orphan),
         },
     }
+}
+
+/// Removes one firewall rule. Unlike `state: absent`, this succeeds if other rules keep the port open.
+fn remove_port(host: &mut Host, orphan: &Orphan) -> Result<(), ModuleError> {
+    let task = &orphan.record;
+    let ports = OpenPorts::from_name(&orphan.change_name).map_err(ModuleError::failed)?;
+    let backend = match task.argument("backend").and_then(Backend::from_name) {
+        Some(backend) => Some(backend),
+        None => host.firewall().detect()?,
+    };
+    let Some(backend) = backend else { return Ok(()) };
+    let permanent = task.arguments().and_then(|args| policy::bool_argument(&args, "permanent"));
+    let edit = Edit::new(ports, false, permanent.unwrap_or(true));
+    host.firewall().edit_rule(backend, task.argument("zone"), &edit)
 }
 
 /// Returns the path to pass to `Files::converge`, which names its change after it.
@@ -394,6 +401,11 @@ fn reason_to_keep(
     path: &Path,
 ) -> Result<Option<String>, ModuleError> {
     let entry = &orphan.entry;
+    if entry.kind == "directory" && mount_removal::is_planned_unmounted(host, path) {
+        // A plan cannot see below a mount. The project created the directory empty, and the apply
+        // checks it again.
+        host.replace_directory(path, None)?;
+    }
     let Some(found) = compare::stat(host, path)? else { return Ok(None) };
     if found.kind.as_str() != entry.kind {
         return Ok(Some(format!("it is a {} now", found.kind.as_str())));
@@ -404,22 +416,16 @@ fn reason_to_keep(
         return Ok(Some("its user account still exists".into()));
     }
     if found.kind == FileKind::Directory {
-        let mut names = host.files().list(path)?.unwrap_or_default();
-        let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
-        names.truncate(MAX_NAMED_ENTRIES);
+        if host.mounts_within(path).iter().any(|mount_point| mount_point == path) {
+            return Ok(Some("it is a mount point".into()));
+        }
         let ownership_warning = if entry.account.is_some() {
             "; the next account with the same user ID will own it"
         } else {
             ""
         };
-        let is_mount_point = path
-            .parent()
-            .and_then(|parent| host.files().stat_resolved(parent).ok()?)
-            .is_some_and(|parent| parent.device != found.device);
-        return Ok(match names.is_empty() {
-            true => (is_mount_point && found.device != 0).then(|| "it is a mount point".to_owned()),
-            false => Some(format!("it contains {}{ellipsis}{ownership_warning}", names.join(", "))),
-        });
+        let names = host.files().summarise_entries(path)?;
+        return Ok(names.map(|names| format!("it contains {names}{ownership_warning}")));
     }
     if entry.removal == RemovalPolicy::IfEmpty {
         let is_empty =

@@ -43,6 +43,18 @@ impl RunLog {
         self.declarations.push(declaration);
     }
 
+    /// Gives a task the earlier declarations of this run that it must respect.
+    #[doc(hidden)]
+    pub fn add_context(&self, mut task: TrackedTask) -> TrackedTask {
+        if task.declaration.task.module == "firewall" {
+            let is_relevant = |earlier: &&Declaration| {
+                earlier.owner.is_some() && earlier.task.module == "firewall"
+            };
+            task.earlier_ports = self.declarations.iter().filter(is_relevant).cloned().collect();
+        }
+        task
+    }
+
     /// Adds the declarations that other agents of this user have journalled in the same run, and
     /// adopts the journal's order, which is the order of execution.
     fn add_declarations_of_other_agents(

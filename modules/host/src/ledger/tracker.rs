@@ -75,7 +75,9 @@ pub(super) struct Finding {
 
 /// A request whose resources are being collected.
 pub struct TrackedTask {
-    declaration: Declaration,
+    pub(super) declaration: Declaration,
+    /// The declarations of firewall rules that precede this task in the run.
+    pub(super) earlier_ports: Vec<Declaration>,
     secrets: TaskSecrets,
     is_live: bool,
     traits: &'static ModuleTraits,
@@ -165,6 +167,7 @@ impl TrackedTask {
         }
         Some(TrackedTask {
             declaration,
+            earlier_ports: Vec::new(),
             secrets,
             is_live: request.live,
             traits,
@@ -260,6 +263,7 @@ impl TrackedTask {
             is_query,
             is_repeatable,
             findings,
+            ..
         } = self;
         let keeps_content = policy::keeps_content(traits, args);
         let may_remove_paths = traits.owns_files || traits.writes_companion_files;
@@ -597,6 +601,13 @@ impl Host {
         if let Some(tracker) = self.tracker().filter(|_| !is_path_kind(kind)) {
             let finding = tracker.named_finding(kind, name, !absent);
             (finding.claim.incidental, finding.absent) = (false, absent);
+        }
+    }
+
+    /// Records whether a resource existed before the task, if its changes do not show that.
+    pub(crate) fn track_existence(&mut self, kind: &str, name: &str, existed: bool) {
+        if let Some(tracker) = self.tracker() {
+            tracker.named_finding(kind, name, existed).existed = existed;
         }
     }
 

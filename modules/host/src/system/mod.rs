@@ -4,6 +4,7 @@ pub mod devices;
 pub mod kernel;
 pub mod mount_check;
 mod mount_options;
+mod mount_records;
 pub mod mount_table;
 pub mod mounts;
 pub mod settings;

@@ -67,14 +67,42 @@ impl Mounts<'_> {
         }
     }
 
+    /// Returns true if the mount is known not to be the one that the line declares. A bind mount
+    /// outlives its source directory, and cannot be compared once that is gone.
+    pub(crate) fn is_other_mount(&mut self, mounted: &ActiveMount, line: &FstabEntry) -> bool {
+        (!line.is_bind() || Path::new(&line.source).exists())
+            && self.has_different_source(mounted, line, false)
+    }
+
+    /// Returns a mount point below `path`, if there is one.
+    pub(crate) fn first_submount(&mut self, path: &Path) -> Option<PathBuf> {
+        let real_path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
+        self.host.mounts_within(&real_path).into_iter().find(|other| *other != real_path)
+    }
+
+    /// Warns if mounting `line` hides files that are in its mount point. Call it before mounting.
+    #[doc(hidden)]
+    pub fn warn_about_hidden_files(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
+        let path = Path::new(&line.path);
+        // An overlay usually has the mount point as one of its layers.
+        let shows_same_files = line.fstype == "overlay"
+            || line.is_bind() && is_same_file(path, Path::new(&line.source));
+        if shows_same_files || line.fstype == "swap" || self.active_mount_at(path)?.is_some() {
+            return Ok(());
+        }
+        // The mount point may be a file, or have content that a plan does not know yet.
+        if let Ok(Some(names)) = self.host.files().summarise_entries(path) {
+            self.host.warn(format!(
+                "mounting {} at {} hides the files that are already there: {names}",
+                line.source, line.path
+            ));
+        }
+        Ok(())
+    }
+
     /// Fails if other file systems are mounted below `path`.
     pub(super) fn require_no_submounts(&mut self, path: &Path) -> Result<(), ModuleError> {
-        let real_path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-        let Some(submount) =
-            self.host.mounts_within(&real_path).into_iter().find(|other| *other != real_path)
-        else {
-            return Ok(());
-        };
+        let Some(submount) = self.first_submount(path) else { return Ok(()) };
         let failure = Failure::new(format!(
             "cannot unmount {}: {} is mounted below it",
             path.display(),

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 #[doc(hidden)]
 pub use crate::compat::system_mounts::*;
 
-pub(super) const KIND: &str = "mount";
+pub(crate) const KIND: &str = "mount";
 
 /// Access to a host's mounts.
 pub struct Mounts<'a> {
@@ -109,7 +109,7 @@ impl FstabEntry {
     }
 
     /// Returns true if the options include `bind` or `rbind`.
-    pub(super) fn is_bind(&self) -> bool {
+    pub(crate) fn is_bind(&self) -> bool {
         self.options.split(',').any(|o| matches!(o, "bind" | "rbind"))
     }
 }
@@ -198,6 +198,16 @@ impl Mounts<'_> {
             .map_err(|e| ModuleError::failed(format!("cannot read /proc/self/mountinfo: {e}")))?;
         let table = parse_mountinfo(&String::from_utf8_lossy(&text));
         Ok(table.into_iter().rev().find(|m| Path::new(&m.path) == real))
+    }
+
+    /// Returns the first line in fstab that describes the same mount as `wanted`.
+    pub(crate) fn find_fstab_entry(
+        &mut self,
+        fstab: &Path,
+        wanted: &FstabEntry,
+    ) -> Result<Option<FstabEntry>, ModuleError> {
+        let text = encoding::decode_lossless(&self.host.files().read(fstab)?.unwrap_or_default());
+        Ok(text.lines().filter_map(FstabEntry::parse).find(|line| line.is_same_mount(wanted)))
     }
 
     /// Adds or updates a line in fstab or, unless `is_present`, removes the lines for its mount.
@@ -408,12 +418,29 @@ impl Mounts<'_> {
     /// Unmounts the file system if it is mounted.
     pub fn unmount(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         self.host.declare_resource(KIND, &*line.path, true);
+        self.unmount_as(line, Action::Update)
+    }
+
+    /// Unmounts the file system if it is mounted, and removes its line from fstab.
+    pub(crate) fn remove(&mut self, line: &FstabEntry, fstab: &Path) -> Result<(), ModuleError> {
+        // A saved plan removes only the resources that it names.
+        if self.active_mount_at(Path::new(&line.path))?.is_none()
+            && self.find_fstab_entry(fstab, line)?.is_some()
+        {
+            self.host.record_change(Change::new(Action::Delete, KIND, &*line.path));
+        }
+        // Unmount first, so that a busy file system keeps its line.
+        self.unmount_as(line, Action::Delete)?;
+        self.converge_fstab(fstab, line, false, false).map(drop)
+    }
+
+    fn unmount_as(&mut self, line: &FstabEntry, action: Action) -> Result<(), ModuleError> {
         let path = Path::new(&line.path);
         if self.active_mount_at(path)?.is_none() {
             return Ok(());
         }
         self.require_no_submounts(path)?;
-        self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
+        self.host.record_change(Change::new(action, KIND, &*line.path).field(
             "state",
             "mounted",
             "unmounted",

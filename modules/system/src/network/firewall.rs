@@ -3,7 +3,7 @@
 use contract::{arguments, module};
 use host::Host;
 use host::firewall::published::PUBLISHED_PORT_HINT;
-use host::firewall::{Backend, OpenPorts};
+use host::firewall::{Backend, OpenPorts, PortAccess};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 
@@ -23,7 +23,8 @@ arguments! {
         /// Ports or port ranges, such as `22/tcp`, `46656-46658/tcp` or `53/udp`. The protocol
         /// defaults to `tcp`.
         ports ["port"]: Vec<String>,
-        /// Source addresses or networks to allow. Defaults to all sources.
+        /// Source addresses or networks to allow. Defaults to all sources. An empty list allows
+        /// nobody.
         sources ["source"]: Option<Vec<String>>,
         /// Whether the ports should be open.
         state: State = State::Present,
@@ -43,7 +44,9 @@ module! {
         removal_argument = Some(("state", "absent")),
     ],
     doc: "Opens or closes ports in the host's active firewall (firewalld, ufw, nftables or \
-          iptables), both immediately and for the next boot. If no firewall is active, every port \
+          iptables), both immediately and for the next boot. If `sources` changes, the rules that \
+          the task added for its former sources are removed. Rules of administrators and of other \
+          tasks stay, and a warning names any that keep the ports open to other sources. If no firewall is active, every port \
           is already open, so the module only warns. Ports that containers publish bypass the \
           host's firewall: trying to close one fails, with a hint on how to restrict it.",
     examples: [
@@ -53,7 +56,8 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let port_rules = requested_ports(args)?;
+    let port_ranges = parse_ports(args, &[None])?;
+    let port_rules = parse_ports(args, &requested_sources(args))?;
     let backend = match args.backend {
         BackendChoice::Auto => host.firewall().detect()?,
         BackendChoice::Firewalld => Some(Backend::Firewalld),
@@ -71,7 +75,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with("msg", message).warn(message));
     };
     // Packets to published ports never reach the rules that this module writes.
-    let outcome = match host.first_published_port(&port_rules)? {
+    let affected = if args.state == State::Present && port_rules.is_empty() {
+        &port_ranges
+    } else {
+        &port_rules
+    };
+    let outcome = match host.first_published_port(affected)? {
         Some(port) if args.state == State::Absent && !host.filters_container_traffic()? => {
             let failure = Failure::new(format!(
                 "{port} cannot be closed in {}: a container publishes it, which bypasses the firewall",
@@ -85,28 +94,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )),
         None => outcome,
     };
-    host.firewall().converge(
+    host.firewall().converge_access(&PortAccess {
         backend,
-        &port_rules,
-        args.state == State::Present,
-        args.permanent,
-        args.zone.as_deref(),
-    )?;
+        zone: args.zone.as_deref(),
+        ports: &port_ranges,
+        rules: &port_rules,
+        open: args.state == State::Present,
+        permanent: args.permanent,
+    })?;
     Ok(outcome)
 }
 
+/// Returns the task's sources, with `None` for all sources. Blank ones, as from a template without
+/// output, allow nobody.
+fn requested_sources(args: &Args) -> Vec<Option<&str>> {
+    let Some(sources) = &args.sources else { return vec![None] };
+    sources.iter().map(|source| source.trim()).filter(|s| !s.is_empty()).map(Some).collect()
+}
+
 /// Parses `ports` and returns each distinct combination of a port and a source.
-fn requested_ports(args: &Args) -> Result<Vec<OpenPorts>, ModuleError> {
-    let sources: Vec<Option<&str>> = match args.sources.as_deref() {
-        None | Some([]) => vec![None],
-        Some(sources) => sources.iter().map(|s| Some(s.as_str())).collect(),
-    };
+fn parse_ports(args: &Args, sources: &[Option<&str>]) -> Result<Vec<OpenPorts>, ModuleError> {
     let mut port_rules: Vec<OpenPorts> = Vec::new();
     for port in &args.ports {
-        for source in &sources {
+        for source in sources {
             let port_rule = OpenPorts::parse(port, *source).map_err(|reason| {
-                Failure::new(format!("argument `ports` of `firewall`: {reason}"))
-                    .hint("write `22/tcp` or `46656-46658/tcp`")
+                let (name, hint) = match source {
+                    None => ("ports", "write `22/tcp` or `46656-46658/tcp`"),
+                    Some(_) => ("sources", "write `10.0.0.1` or `10.0.0.0/8`"),
+                };
+                Failure::new(format!("argument `{name}` of `firewall`: {reason}")).hint(hint)
             })?;
             if !port_rules.contains(&port_rule) {
                 port_rules.push(port_rule);

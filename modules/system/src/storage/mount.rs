@@ -55,7 +55,7 @@ module! {
     foresight: Declares,
     values: Lines,
     doc: "Mounts file systems and manages their fstab entries. Other lines in fstab are left \
-          unchanged.",
+          unchanged. Warns if a new mount hides files that are in its mount point.",
     examples: [
         r#"{"path": "/mnt/data", "src": "/dev/sdb1", "fstype": "ext4", "opts": "noatime", "state": "mounted"}"#,
         r#"{"path": "/mnt/data", "state": "absent"}"#,
@@ -79,36 +79,61 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let entry = fstab_entry(args);
     let fstab = PathBuf::from(args.fstab.as_deref().unwrap_or("/etc/fstab"));
+    // Swap areas have no mount point that could identify them.
+    if entry.fstype == "swap" || matches!(entry.path.as_str(), "none" | "swap") {
+        let backup = converge_state(args, &entry, &fstab, host)?;
+        return Ok(outcome(args, &entry, backup, host));
+    }
+    let existed = host.mounts().exists(&entry, &fstab)?;
+    if needs_source && (args.state != State::Present || !existed) {
+        host.mounts().warn_about_hidden_files(&entry)?;
+    }
+    let result = converge_state(args, &entry, &fstab, host);
+    // Even a task that fails may have created or removed the mount.
+    let exists = host.mounts().exists(&entry, &fstab);
+    if let Ok(exists) = exists {
+        host.mounts().declare(&entry, existed, exists);
+    }
+    let backup = result?;
+    exists?;
+    Ok(outcome(args, &entry, backup, host))
+}
+
+/// Brings the mount and its fstab entry to the task's state. Returns the path of fstab's backup.
+fn converge_state(
+    args: &Args,
+    entry: &FstabEntry,
+    fstab: &Path,
+    host: &mut Host,
+) -> Result<Option<PathBuf>, ModuleError> {
     let swap = entry.fstype == "swap";
     let mut backup = None;
     match args.state {
-        State::Present => {
-            backup = host.mounts().converge_fstab(&fstab, &entry, true, args.backup)?.1
-        }
+        State::Present => backup = host.mounts().converge_fstab(fstab, entry, true, args.backup)?.1,
         State::Mounted => {
-            let before = host.files().read(&fstab)?;
+            let before = host.files().read(fstab)?;
             let (changed, backup_path) =
-                host.mounts().converge_fstab(&fstab, &entry, true, args.backup)?;
+                host.mounts().converge_fstab(fstab, entry, true, args.backup)?;
             backup = backup_path;
-            if !swap && let Err(reason) = host.mounts().mount(&entry, Some(&fstab), changed) {
+            if !swap && let Err(reason) = host.mounts().mount(entry, Some(fstab), changed) {
                 // Restore fstab: an entry that cannot be mounted would prevent the host from
                 // booting.
                 if changed {
-                    host.roll_back_file(&fstab, before.map(Into::into))?;
+                    host.roll_back_file(fstab, before.map(Into::into))?;
                 }
                 return Err(reason);
             }
         }
-        State::Ephemeral => host.mounts().mount_without_fstab(&entry)?,
-        State::Remounted => host.mounts().remount(&entry)?,
-        State::Unmounted => host.mounts().unmount(&entry)?,
+        State::Ephemeral => host.mounts().mount_without_fstab(entry)?,
+        State::Remounted => host.mounts().remount(entry)?,
+        State::Unmounted => host.mounts().unmount(entry)?,
         State::AbsentFromFstab => {
-            backup = host.mounts().converge_fstab(&fstab, &entry, false, args.backup)?.1
+            backup = host.mounts().converge_fstab(fstab, entry, false, args.backup)?.1
         }
         State::Absent => {
             // Unmount first, so that a busy file system keeps its fstab entry.
-            host.mounts().unmount(&entry)?;
-            backup = host.mounts().converge_fstab(&fstab, &entry, false, args.backup)?.1;
+            host.mounts().unmount(entry)?;
+            backup = host.mounts().converge_fstab(fstab, entry, false, args.backup)?.1;
             let dir = PathBuf::from(&entry.path);
             // Keep any files that the mount was hiding.
             if host.files().list(&dir).ok().flatten().is_some_and(|names| names.is_empty()) {
@@ -119,7 +144,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     }
-    Ok(outcome(args, &entry, backup, host))
+    Ok(backup)
 }
 
 /// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.

@@ -2,7 +2,7 @@
 
 use super::{RestoreResult, Restorer, bool_field, require_fully_restored};
 use crate::files::encoding;
-use crate::firewall::{Backend, OpenPorts};
+use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::ledger::undo::history::ResourceHistory;
 use crate::ledger::undo::model::Resource;
 use crate::ledger::undo::observe::{ObserveOptions, observe};
@@ -12,9 +12,6 @@ use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
-
-const BACKENDS: [Backend; 4] =
-    [Backend::Firewalld, Backend::Ufw, Backend::Nftables, Backend::Iptables];
 
 impl Restorer<'_> {
     pub(super) fn restore_firewall(&mut self, reloads: bool) -> Result<(), ModuleError> {
@@ -90,15 +87,12 @@ impl Restorer<'_> {
         if wanted.is_empty() {
             return Ok(());
         }
-        let (ports, source) =
-            name.split_once(" from ").map_or((name, None), |(ports, from)| (ports, Some(from)));
-        let ports = OpenPorts::parse(ports, source).map_err(ModuleError::failed)?;
-        let backend = BACKENDS.into_iter().find(|candidate| candidate.name() == backend);
-        let (Some(backend), Some(is_open)) = (backend, bool_field(&wanted, "open")) else {
-            return Err("undo cannot revert a change that affected only its permanent rule".into());
+        let ports = OpenPorts::from_name(name).map_err(ModuleError::failed)?;
+        let Some(backend) = Backend::from_name(backend) else {
+            return Err("its firewall is not supported".into());
         };
-        let is_permanent = bool_field(&wanted, "permanent") == Some(is_open);
-        Ok(self.host.firewall().converge(backend, &[ports], is_open, is_permanent, zone)?)
+        let (running, saved) = (bool_field(&wanted, "open"), bool_field(&wanted, "permanent"));
+        Ok(self.host.firewall().edit_rule(backend, zone, &Edit { ports, running, saved })?)
     }
 
     /// Restores an on/off setting. The three `commands` query it, turn it on and turn it off.

@@ -1,0 +1,254 @@
+//! The `firewall` module on each real firewall, checked by connecting from two other machines.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::net::TcpStream;
+use std::time::Duration;
+use tests::{Hosts, Program, poll_for};
+
+const PORT: u16 = 8545;
+
+/// Shell commands for one firewall. It rejects connections, so that no check waits for a timeout.
+struct Firewall {
+    /// Starts it with only SSH allowed.
+    start: &'static str,
+    reload: &'static str,
+    /// Opens the port to everyone in a range, as an administrator would.
+    open_range: &'static str,
+    /// How messages name that rule.
+    range_rule: &'static str,
+}
+
+const NFTABLES: Firewall = Firewall {
+    start: "printf 'flush ruleset\\ntable inet filter {\\nchain INPUT {\\ntype filter hook input priority 0\\n\
+        ct state established,related accept\\niif lo accept\\ntcp dport 22 accept\\n\
+        meta l4proto tcp reject with tcp reset\\n}\\n}\\n' >/etc/nftables.conf; nft -f /etc/nftables.conf",
+    reload: "nft -f /etc/nftables.conf",
+    open_range: "sed -i '/dport 22/a tcp dport 8000-9000 accept' /etc/nftables.conf; nft -f /etc/nftables.conf",
+    range_rule: "in the nftables chain inet filter INPUT",
+};
+
+const IPTABLES: Firewall = Firewall {
+    start: "mkdir -p /etc/iptables; printf '*filter\\n:INPUT ACCEPT [0:0]\\n\
+        -A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT\\n-A INPUT -p tcp --dport 22 -j ACCEPT\\n\
+        -A INPUT -p tcp -j REJECT --reject-with tcp-reset\\nCOMMIT\\n' >/etc/iptables/rules.v4; \
+        iptables-restore /etc/iptables/rules.v4",
+    reload: "iptables-restore /etc/iptables/rules.v4",
+    open_range: "sed -i '/dport 22/a -A INPUT -p tcp --dport 8000:9000 -j ACCEPT' /etc/iptables/rules.v4; \
+        iptables-restore /etc/iptables/rules.v4",
+    range_rule: "--dport 8000:9000 -j ACCEPT` of iptables",
+};
+
+const UFW: Firewall = Firewall {
+    start: "ufw allow 22/tcp; ufw default reject; ufw --force enable",
+    reload: "ufw reload",
+    open_range: "ufw allow 8000:9000/tcp",
+    range_rule: "the ufw rule `allow from any to any port 8000:9000 proto tcp`",
+};
+
+const FIREWALLD: Firewall = Firewall {
+    start: "systemctl start firewalld",
+    reload: "firewall-cmd --reload",
+    open_range: "firewall-cmd --permanent --add-port=8000-9000/tcp; firewall-cmd --reload",
+    range_rule: "the port 8000-9000/tcp of the firewalld zone public",
+};
+
+/// The server `node-0`, which the machines "peer" (`node-1`) and "controller" connect to.
+struct Site {
+    hosts: Hosts,
+    firewall: &'static Firewall,
+    directory: tempfile::TempDir,
+}
+
+impl Site {
+    fn new(firewall: &'static Firewall) -> Site {
+        let hosts = Hosts::for_test(2, &["firewalld", "ufw"]);
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        hosts.sh(
+            0,
+            &format!(
+                "set -e; systemctl disable --now firewalld; cd /etc/systemd/system
+            printf '[Socket]\\nListenStream={PORT}\\nAccept=yes\\n' >greet.socket
+            printf '[Service]\\nExecStart=/bin/true\\n' >greet@.service
+            systemctl daemon-reload; systemctl start greet.socket; {}",
+                firewall.start
+            ),
+        );
+        Site { hosts, firewall, directory }
+    }
+
+    /// Writes the playbook of a project. `PEER` and `CONTROLLER` stand for their addresses.
+    fn write(&self, project: &str, tasks: &str) {
+        let tasks = tasks
+            .replace("PORT", &PORT.to_string())
+            .replace("PEER", &self.hosts.address(1))
+            .replace("CONTROLLER", &self.hosts.gateway());
+        let playbook = format!("- hosts: node-0\n  gather_facts: false\n  tasks:\n{tasks}");
+        std::fs::write(self.directory.path().join(format!("{project}.yaml")), playbook).unwrap();
+    }
+
+    /// Runs `engine`, and returns all its output.
+    #[track_caller]
+    fn run(&self, arguments: &str, exit_code: i32) -> String {
+        let path = self.directory.path();
+        let run = Program::engine(arguments.split(' '), path, path).run().expect_exit(exit_code);
+        format!("{}{}", run.out, run.err)
+    }
+
+    /// Applies tasks through a saved plan, checks that nothing is left to do, and returns the plan.
+    #[track_caller]
+    fn converge(&self, project: &str, tasks: &str) -> String {
+        self.write(project, tasks);
+        let plan = self.run(&format!("plan -i hosts.yaml {project}.yaml --out saved.plan"), 0);
+        self.run("apply saved.plan", 0);
+        self.assert_no_changes(project);
+        plan
+    }
+
+    #[track_caller]
+    fn assert_no_changes(&self, project: &str) {
+        self.run(&format!("plan -i hosts.yaml {project}.yaml --detailed-exitcode"), 0);
+    }
+
+    fn machines_with_access(&self) -> Vec<&'static str> {
+        let address = self.hosts.address(0);
+        let connect =
+            format!("timeout 20 bash -c '</dev/tcp/{address}/{PORT}' && echo open || true");
+        let peer = self.hosts.sh(1, &connect).trim() == "open";
+        let socket = format!("{address}:{PORT}").parse().unwrap();
+        let controller = TcpStream::connect_timeout(&socket, Duration::from_secs(20)).is_ok();
+        peer.then_some("peer").into_iter().chain(controller.then_some("controller")).collect()
+    }
+
+    #[track_caller]
+    fn assert_open_to(&self, expected: &[&str]) {
+        assert_eq!(self.machines_with_access(), expected, "before a reload");
+        // A reload may cut the connection that started it.
+        let reload = self.firewall.reload;
+        self.hosts.sh(0, &format!(
+            "rm -f /run/reloaded; setsid -f sh -c '{reload} && touch /run/reloaded' >/dev/null 2>&1"
+        ));
+        let is_reloaded = || self.hosts.run(0, "test -e /run/reloaded").unwrap().status.success();
+        poll_for(Duration::from_secs(300), || is_reloaded().then_some(()))
+            .expect("the reload ends");
+        assert_eq!(self.machines_with_access(), expected, "after a reload");
+    }
+}
+
+fn task(arguments: &str) -> String {
+    format!("  - name: Open the port\n    firewall: {{ports: [PORT], {arguments}}}\n")
+}
+
+#[track_caller]
+fn assert_contains(output: &str, text: &str) {
+    assert!(output.contains(text), "`{text}` is not in:\n{output}");
+}
+
+fn check_sources(firewall: &'static Firewall) {
+    let site = Site::new(firewall);
+    site.converge("site", &task(""));
+    site.assert_open_to(&["peer", "controller"]);
+
+    let plan = site.converge("site", &task("sources: [PEER]"));
+    assert_contains(&plan, &format!("- port {PORT}/tcp"));
+    assert!(!plan.contains("because of") && !plan.contains("no longer declared"), "{plan}");
+    site.assert_open_to(&["peer"]);
+
+    site.run("undo --yes -i hosts.yaml site.yaml", 0);
+    site.assert_open_to(&["peer", "controller"]);
+    site.converge("site", &task("sources: [PEER]"));
+    site.assert_open_to(&["peer"]);
+
+    site.converge("site", &task("sources: [CONTROLLER]"));
+    site.assert_open_to(&["controller"]);
+    site.converge("site", &task("sources: []"));
+    site.assert_open_to(&[]);
+
+    site.hosts.sh(0, firewall.open_range);
+    let plan = site.converge("site", &task("sources: [PEER]"));
+    assert_contains(&plan, &format!("{PORT}/tcp is still open to every address, because of"));
+    assert_contains(&plan, firewall.range_rule);
+    let output = site.run("destroy --yes -i hosts.yaml site.yaml", 0);
+    assert_contains(&output, &format!("- port {PORT}/tcp from {}", site.hosts.address(1)));
+    site.assert_open_to(&["peer", "controller"]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn nftables_allows_exactly_the_sources() {
+    check_sources(&NFTABLES);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn iptables_allows_exactly_the_sources() {
+    check_sources(&IPTABLES);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn ufw_allows_exactly_the_sources() {
+    check_sources(&UFW);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn firewalld_allows_exactly_the_sources() {
+    check_sources(&FIREWALLD);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn tasks_and_projects_keep_each_others_access() {
+    let site = Site::new(&NFTABLES);
+    site.converge("site", &task(""));
+    // After an undo and a return to the former playbook, the project still owns its wide rule.
+    site.converge("site", &task("sources: [PEER]"));
+    site.run("undo --yes -i hosts.yaml site.yaml", 0);
+    site.write("site", &task(""));
+    site.run("apply --yes -i hosts.yaml site.yaml", 0);
+    site.converge("other", &task(""));
+    let plan = site.converge("site", &task("sources: [PEER]"));
+    assert_contains(&plan, "other.yaml:4) of the project");
+    site.assert_open_to(&["peer", "controller"]);
+    // The last project that needs the wide rule removes it.
+    site.converge("other", &task("sources: [CONTROLLER]"));
+    site.assert_no_changes("site");
+    site.run("destroy --yes -i hosts.yaml other.yaml", 0);
+    site.assert_open_to(&["peer"]);
+
+    let unnamed =
+        |sources: &str| format!("  - firewall: {{ports: [PORT], sources: [{sources}]}}\n");
+    let each = |items: &str| format!("{}    loop: [{items}]\n", unnamed("'{{ item }}'"));
+    for tasks in [unnamed("PEER") + &unnamed("CONTROLLER"), each("PEER, CONTROLLER")] {
+        site.converge("site", &tasks);
+        site.assert_open_to(&["peer", "controller"]);
+    }
+    let plan = site.converge("site", &each("192.0.2.1, CONTROLLER"));
+    assert!(!plan.contains(&format!("- port {PORT}/tcp from {}", site.hosts.gateway())), "{plan}");
+    site.run("plan -i hosts.yaml site.yaml --prune --out saved.plan", 0);
+    site.run("apply saved.plan", 0);
+    site.assert_open_to(&["controller"]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn narrowing_ssh_to_another_source_is_rolled_back() {
+    let site = Site::new(&NFTABLES);
+    let ssh = |arguments: &str| task(arguments).replace("PORT", "22");
+    let edit_ruleset = |script: &str| {
+        site.hosts.sh(0, &format!("sed -i '{script}' /etc/nftables.conf; {}", NFTABLES.reload));
+    };
+    // A conditional rule allows the login, but does not replace the task's own rule.
+    edit_ruleset("s/tcp dport 22/iifname != lo &/");
+    site.converge("site", &ssh(""));
+    edit_ruleset("/dport 22/d");
+    site.write("site", &ssh("sources: [PEER]"));
+    assert_contains(&site.run("apply --yes -i hosts.yaml -T 3 site.yaml", 3), "rolled back");
+    // The task still owns the restored rule.
+    let plan = site.converge("site", &ssh("sources: [CONTROLLER]"));
+    assert_contains(&plan, "- port 22/tcp");
+    let rules = site.hosts.sh(0, "nft -f /etc/nftables.conf; nft list ruleset | grep 'dport 22'");
+    assert_eq!(rules.trim(), format!("ip saddr {} tcp dport 22 accept", site.hosts.gateway()));
+}

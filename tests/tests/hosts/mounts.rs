@@ -1,0 +1,79 @@
+//! Prune, destroy and undo remove the mounts that a project created, and no others.
+
+use tests::tasks::HostFixture;
+
+/// Runs `engine` successfully, and returns all its output.
+#[track_caller]
+fn output(fixture: &HostFixture, command: &[&str], tasks: &str) -> String {
+    let run = fixture.engine(command, tasks).expect_exit(0);
+    format!("{}{}", run.out, run.err)
+}
+
+/// Returns the mount points below `/srv`, then those in fstab.
+fn mounts(fixture: &HostFixture) -> String {
+    fixture.sh("echo $(findmnt -rno TARGET | grep ^/srv/ | sort) / $(awk '$2 ~ \"^/srv/\" {print $2}' /etc/fstab | sort)")
+}
+
+fn tmpfs(name: &str, state: &str) -> String {
+    format!("- mount: {{path: /srv/{name}, src: tmpfs, fstype: tmpfs, state: {state}}}\n")
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn destroy_removes_only_the_mounts_that_the_project_created() {
+    let fixture = HostFixture::new(&[]);
+    fixture.sh("echo 'tmpfs /srv/listed tmpfs defaults 0 0' >>/etc/fstab");
+    let tasks = [
+        tmpfs("listed", "mounted"),
+        tmpfs("new", "mounted"),
+        tmpfs("new/inner", "ephemeral"),
+        tmpfs("later", "present"),
+        tmpfs("used", "mounted"),
+        "- copy: {dest: /srv/new/file, content: x}\n".into(),
+    ]
+    .concat();
+    fixture.converge(&tasks);
+    fixture.sh("echo data >/srv/used/unmanaged");
+    let destroyed = output(&fixture, &["destroy", "--yes"], &tasks);
+    assert_eq!(mounts(&fixture), "/srv/listed /srv/used / /srv/listed /srv/used", "{destroyed}");
+    assert_eq!(fixture.sh("ls -m /srv; cat /srv/used/unmanaged"), "listed, used\ndata");
+    assert!(destroyed.contains("unmanaged, which unmounting would destroy"), "{destroyed}");
+    let mut existing = destroyed.lines().filter(|line| line.contains("already existed"));
+    assert!(existing.all(|line| line.contains("/srv/listed")), "{destroyed}");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_moved_bind_mount_is_pruned_and_keeps_its_data() {
+    let fixture = HostFixture::new(&[]);
+    fixture.sh("mkdir -p /var/chain /srv/full; echo 1 >/var/chain/block; touch /srv/full/notes");
+    let bind = |name: &str| {
+        format!(
+            "- mount: {{path: /srv/{name}, src: /var/chain, fstype: none, opts: bind, state: mounted}}\n"
+        )
+    };
+    let warning = "hides the files that are already there";
+    assert!(!output(&fixture, &["plan"], &bind("old")).contains(warning));
+    fixture.converge(&bind("old"));
+
+    let plan = output(&fixture, &["plan", "--prune", "--out", "saved.plan"], &bind("full"));
+    assert!(plan.contains(&format!("at /srv/full {warning}: notes")), "{plan}");
+    assert!(plan.contains("- mount /srv/old") && plan.contains("- directory /srv/old"), "{plan}");
+    tests::Program::engine(["apply", "saved.plan"], fixture.path(), fixture.path())
+        .run()
+        .expect_exit(0);
+    assert_eq!(mounts(&fixture), "/srv/full / /srv/full");
+    assert_eq!(fixture.sh("ls -m /srv; cat /var/chain/block"), "full\n1");
+    assert!(!output(&fixture, &["plan", "--detailed-exitcode"], &bind("full")).contains(warning));
+
+    output(&fixture, &["undo", "--yes"], &bind("full"));
+    assert_eq!(mounts(&fixture), "/srv/old / /srv/old");
+    assert_eq!(fixture.sh("cat /srv/old/block"), "1");
+    fixture.converge(&bind("full"));
+
+    // A task that writes into the mount keeps it.
+    let writer = "- copy: {dest: /srv/full/settings, content: x}\n";
+    let pruned = output(&fixture, &["apply", "--yes", "--prune"], writer);
+    assert!(pruned.contains("relies on it"), "{pruned}");
+    assert_eq!(fixture.sh("cat /var/chain/settings; mountpoint -q /srv/full"), "x");
+}
