@@ -1,16 +1,21 @@
 //! The `binary` module: installs a single program from the controller, the host or a URL.
 
+mod format;
+mod new_program;
+mod version;
+
 use crate::files::archives::archive::{Archive, Kind, Member, Unpacked, unpack};
 use crate::web::get_url::Checksum;
+use host::Host;
 use host::clients::http::{Request, without_credentials};
+use host::files::Mode;
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, Mode};
-use host::formats::python_regex::{Flags, Pattern};
-use host::{Command, Host};
+use new_program::NewProgram;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::wildcard;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use version::{Reported, VersionCheck};
 
 contract::arguments! {
     pub struct Args {
@@ -28,15 +33,16 @@ contract::arguments! {
         /// The path or glob pattern of the program inside the archive. Defaults to the file with
         /// the program's name.
         member: Option<String>,
-        /// The expected checksum of the copied or downloaded file, as `ALGORITHM:HEX`.
+        /// The expected checksum of the copied or downloaded file, as `ALGORITHM:HEX`, or as
+        /// `ALGORITHM:URL` of a checksum file.
         checksum: Option<String>,
-        /// The desired version. If the installed program reports this version, nothing is copied or
-        /// downloaded.
+        /// The exact version, with any suffix such as `-rc1`. If the installed program reports it,
+        /// nothing is copied or downloaded. Otherwise the new program must report it.
         version: Option<String>,
         /// The arguments that make the program print its version.
         version_command: Vec<String> = vec!["--version".to_string()],
         /// A regular expression that extracts the version from the program's output. The first
-        /// group is used, or the whole match if there is none.
+        /// group is used, or the whole match if there is none. Defaults to the first dotted number.
         version_regex: Option<String>,
         /// If true, back up the old program before replacing it.
         backup: bool = false,
@@ -67,7 +73,10 @@ contract::module! {
     ],
     doc: "Installs a single program from a file or URL, extracting it from an archive if \
           necessary. The old program is replaced atomically, so running processes keep using the \
-          old file. The mode defaults to 0755.",
+          old file. The mode defaults to 0755.\n\n\
+          The file must be a program for the host's operating system and processor, or a script \
+          that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
+          it finds its shared libraries if the old program does. A plan never runs the new program.",
     examples: [r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#],
 }
 
@@ -77,16 +86,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, Some(name)) => Path::new("/usr/local/bin").join(name),
         (None, None) => return Err(ModuleError::failed("`binary` needs `name` or `path`")),
     };
-    let checksum = Checksum::parse(args.checksum.as_deref().unwrap_or_default())?;
+    let checksum = args.checksum.as_deref().unwrap_or_default();
+    let checksum_list = Checksum::split_list_url(checksum);
+    let mut checksum = if checksum_list.is_some() { None } else { Checksum::parse(checksum)? };
     let mut desired = args.desired();
     desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(0o755)));
-    let previous = installed_version(args, host, &path)?;
-    let mut outcome = Outcome::new()
+    let version = VersionCheck::of(args)?;
+    let installed = match &version {
+        Some(version) if host.files().stat_followed(&path)?.is_some() => {
+            Some(version.run(host, &path))
+        }
+        _ => None,
+    };
+    let previous_version = match &installed {
+        Some(Reported::Wanted) => args.version.clone(),
+        Some(Reported::Ambiguous(other) | Reported::Other(other)) => Some(other.clone()),
+        Some(Reported::Nothing(_)) | None => None,
+    };
+    let outcome = Outcome::new()
         .with("path", path.display().to_string())
-        .with("previous_version", previous.clone());
-    if args.version.is_some() && previous == args.version {
+        .with("previous_version", previous_version);
+    if installed == Some(Reported::Wanted) {
         host.files().converge(&path, &desired)?;
         return final_outcome(args, host, &path, outcome);
+    }
+    if let Some((algorithm, url)) = checksum_list {
+        let list = download(args, host, url)?;
+        checksum = Checksum::from_list(algorithm, url, &list, source_label(args))?;
     }
     let bytes = read_source(args, host)?;
     if let Some(checksum) = &checksum {
@@ -94,18 +120,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .verify(&bytes, source_label(args))
             .map_err(|failure| host.defer_failure(failure))?;
     }
-    let program = extract_program(args, host, bytes, &path)?;
-    crate::files::edit::lineinfile::create_parents(host, &path)?;
-    let changed_earlier = host.has_changes();
-    let backup_path = host.write_file(&path, Content::of(program), desired, args.backup, None)?;
-    outcome = host.with_backup_file(outcome, backup_path);
-    if let (Some(version), false, false) = (&args.version, changed_earlier, host.has_changes()) {
-        let reported_version = previous.as_deref().unwrap_or("no version");
-        outcome = outcome.warn(format!(
-            "{} reports {reported_version}, not {version}, although it is identical to the task's source: check `version`, `version_command` and `version_regex`",
-            path.display()
-        ));
-    }
+    let content = extract_program(args, host, bytes, &path)?;
+    let program = NewProgram { args, path: &path, content, desired };
+    program.check(host, version.as_ref(), installed)?;
+    let backup_path = program.install(host)?;
+    let outcome = host.with_backup_file(outcome, backup_path);
     final_outcome(args, host, &path, outcome)
 }
 
@@ -125,47 +144,6 @@ fn final_outcome(
     )
 }
 
-/// Runs the installed program and parses its version from the output. `None` if the task gives no
-/// `version`, or the program is missing, does not start or prints none.
-fn installed_version(
-    args: &Args,
-    host: &mut Host,
-    path: &Path,
-) -> Result<Option<String>, ModuleError> {
-    let Some(version) = &args.version else {
-        return Ok(None);
-    };
-    let source = match &args.version_regex {
-        Some(regex) => regex.clone(),
-        None => r"(?<![\w.])[vV]?(\d+(?:\.\d+)+(?:[-+.~]\w+)*)".to_string(),
-    };
-    let pattern = Pattern::new(&source, Flags { multiline: true, ..Flags::default() })
-        .map_err(ModuleError::failed)?;
-    if host.files().stat_followed(path)?.is_none() {
-        return Ok(None);
-    }
-    let argv =
-        std::iter::once(path.display().to_string()).chain(args.version_command.iter().cloned());
-    let command = Command { timeout: Some(Duration::from_secs(20)), ..Command::new(argv) };
-    // A program that fails to start has no version, so it is replaced.
-    let Ok(output) = host.query(&command) else {
-        return Ok(None);
-    };
-    let version_output = output.stdout_text() + "\n" + &output.stderr_text();
-    // Accept the desired version if it appears as a word anywhere in the output.
-    let exact_version_regex = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
-    if args.version_regex.is_none()
-        && Pattern::new(&exact_version_regex, Flags::default())
-            .is_ok_and(|word| word.is_found_in(&version_output))
-    {
-        return Ok(Some(version.clone()));
-    }
-    let found = pattern
-        .search(&version_output)
-        .and_then(|captures| captures.get(1).or_else(|| captures.get(0)));
-    Ok(found.map(|version| version.as_str().trim().to_string()))
-}
-
 /// Returns the source's URL or file name for messages. A password in it is not yet redacted.
 fn source_label(args: &Args) -> &str {
     args.url
@@ -181,34 +159,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
     match (&args.blob, &args.url, &args.src) {
         (_, Some(_), Some(_)) => Err(ModuleError::failed("`src` and `url` are mutually exclusive")),
         (Some(hash), ..) => host.fetch_content(hash),
-        (None, Some(url), None) => {
-            let headers = args
-                .headers
-                .iter()
-                .flatten()
-                .map(|(name, value)| (name.to_string(), value.to_string()))
-                .collect();
-            let timeout = Duration::from_secs(args.timeout);
-            let response = host.fetch(&Request {
-                validate_certs: args.validate_certs,
-                timeout,
-                headers,
-                ..Request::get(url)
-            })?;
-            match response.status {
-                None | Some(200..300) => Ok(response.body),
-                Some(status) => {
-                    let message = format!(
-                        "{} cannot be downloaded: {status} {}",
-                        without_credentials(url),
-                        response.reason
-                    );
-                    Err(host.defer_failure(
-                        Failure::new(message).with("status_code", i64::from(status)),
-                    ))
-                }
-            }
-        }
+        (None, Some(url), None) => download(args, host, url),
         (None, None, Some(src)) if args.remote_src => {
             let missing = || ModuleError::failed(format!("{src} does not exist on the host"));
             host.files().read_large(Path::new(src))?.ok_or_else(missing)
@@ -217,6 +168,34 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
             Err(ModuleError::failed(format!("{src} was not sent to the host")))
         }
         (None, None, None) => Err(ModuleError::failed("`binary` needs `src` or `url`")),
+    }
+}
+
+/// Downloads `url` with the task's options.
+fn download(args: &Args, host: &mut Host, url: &str) -> Result<LargeContent, ModuleError> {
+    let headers = args
+        .headers
+        .iter()
+        .flatten()
+        .map(|(name, value)| (name.to_string(), value.to_string()))
+        .collect();
+    let timeout = Duration::from_secs(args.timeout);
+    let response = host.fetch(&Request {
+        validate_certs: args.validate_certs,
+        timeout,
+        headers,
+        ..Request::get(url)
+    })?;
+    match response.status {
+        None | Some(200..300) => Ok(response.body),
+        Some(status) => {
+            let message = format!(
+                "{} cannot be downloaded: {status} {}",
+                without_credentials(url),
+                response.reason
+            );
+            Err(host.defer_failure(Failure::new(message).with("status_code", i64::from(status))))
+        }
     }
 }
 
@@ -297,8 +276,8 @@ mod tests {
         let mut harness = ModuleHarness::new();
         let tar = tarball(&[
             ("x-1.0/", "", 0o755),
-            ("x-1.0/x", "program", 0o644),
-            ("x-1.0/doc/y", "text", 0o644),
+            ("x-1.0/x", "#!/bin/sh\nx", 0o644),
+            ("x-1.0/doc/y", "#!/bin/sh\ny", 0o644),
         ]);
         let blob = harness.add_blob(&tar);
         let (outcome, _) = harness.assert_converges(
@@ -307,13 +286,13 @@ mod tests {
         );
         assert_eq!(
             (harness.read("bin/x").as_deref(), return_value_text(&outcome, "mode")),
-            (Some("program"), "0755".into())
+            (Some("#!/bin/sh\nx"), "0755".into())
         );
         harness.assert_converges(
             &MODULE,
             json!({"path": "/scratch/bin/z", "_blob": blob, "member": "*/doc/*", "mode": "0700"}),
         );
-        assert_eq!(harness.read("bin/z").as_deref(), Some("text"));
+        assert_eq!(harness.read("bin/z").as_deref(), Some("#!/bin/sh\ny"));
         std::os::unix::fs::symlink("bin/z", harness.path("tool")).expect("made");
         harness.assert_converges(
             &MODULE,
@@ -321,7 +300,7 @@ mod tests {
         );
         assert_eq!(
             (harness.read("bin/z").as_deref(), harness.path("tool").is_symlink()),
-            (Some("program"), true)
+            (Some("#!/bin/sh\nx"), true)
         );
         assert!(
             harness
@@ -369,11 +348,74 @@ mod tests {
         assert_eq!(harness.read("tool"), Some(new.clone()));
         let odd =
             json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
-        let (outcome, changes) = harness.apply(&MODULE, odd);
-        assert!(
-            changes.is_empty() && outcome.warnings[0].contains("reports 1.10.0, not 3"),
-            "{:?}",
-            outcome.warnings
+        assert!(harness.expect_failure(&MODULE, odd).ends_with("reports version 1.10.0, not 3"));
+    }
+
+    #[test]
+    fn an_unsuitable_file_replaces_nothing() {
+        let mut harness = ModuleHarness::new();
+        let working = "#!/bin/sh\necho tool 2.0.0-rc1\n";
+        harness.install_program("tool", working);
+        for (source, expected) in [
+            (&b"\xcf\xfa\xed\xfe"[..], "new is a macOS program"),
+            (b"<html>Sign in</html>", "new is neither a program nor a script"),
+            (b"#!/no/such/shell\n", "new needs /no/such/shell, which the host lacks"),
+            (b"#!/bin/sh\necho tool 2.0.0-rc2\n", "new reports version 2.0.0-rc2, not 2.0.0"),
+            (b"#!/bin/sh\necho 2.0.0; exit 127\n", "does not report version 2.0.0: exit code 127"),
+        ] {
+            let blob = harness.add_blob(source);
+            let args =
+                json!({"path": "/scratch/tool", "_blob": blob, "src": "new", "version": "2.0.0"});
+            let message = harness.expect_failure(&MODULE, args);
+            assert!(message.contains(expected), "{message}");
+            assert_eq!(harness.read("tool").as_deref(), Some(working));
+        }
+    }
+
+    #[test]
+    fn only_an_apply_runs_the_new_program_which_finds_its_neighbours() {
+        let mut harness = ModuleHarness::new();
+        harness.write("version", "2.0.0");
+        let runs = harness.path("runs");
+        let script =
+            format!("#!/bin/sh\necho >>{}\ncat \"${{0%/tool}}/../version\"\n", runs.display());
+        let blob = harness.add_blob(script.as_bytes());
+        // The contract includes that the plan writes no file.
+        harness.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/bin/tool", "_blob": blob, "version": "2.0.0"}),
+        );
+        assert_eq!(harness.read("bin/tool"), Some(script));
+    }
+
+    #[test]
+    fn a_checksum_file_is_downloaded() {
+        let script = "#!/bin/sh\n";
+        let digest = host::formats::digest::hex("sha256", script.as_bytes()).unwrap();
+        let sums = format!("{}  other\n{digest}  tool\n", "0".repeat(64));
+        let server = Server::start(&[
+            ("/tool", "200 OK", script),
+            ("/other", "200 OK", script),
+            ("/sums", "200 OK", &sums),
+        ]);
+        let mut harness = ModuleHarness::new();
+        let args = |source: &str, list: &str| {
+            let url = &server.url;
+            json!({"path": "/scratch/x", "url": format!("{url}/{source}"), "checksum": format!("sha256:{url}/{list}")})
+        };
+        for (args, expected) in [
+            (args("other", "sums"), "did not match"),
+            (args("unlisted", "sums"), "contains no checksum for"),
+            (args("tool", "missing"), "404"),
+        ] {
+            assert!(harness.expect_failure(&MODULE, args).contains(expected), "{expected}");
+        }
+        harness.assert_converges(&MODULE, args("tool", "sums"));
+        let blob = harness.add_blob(script.as_bytes());
+        let checksum = format!("sha256:{}/sums", server.url);
+        harness.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/y", "_blob": blob, "src": "tool", "checksum": checksum}),
         );
     }
 

@@ -349,22 +349,38 @@ impl Checksum {
                 return Checksum::parse(&format!("sha256:{}", args.sha256sum));
             }
         }
-        let Some((algorithm, checksum_url)) =
-            args.checksum.split_once(':').filter(|(_, rest)| rest.contains("://"))
-        else {
+        let Some((algorithm, list_url)) = Checksum::split_list_url(&args.checksum) else {
             return Checksum::parse(&args.checksum);
         };
-        let response = host.fetch(&build_request(args, checksum_url))?;
+        let response = host.fetch(&build_request(args, list_url))?;
         if response.status.is_some_and(|status| status != 200) {
             return Err(host.defer_failure(http_status_error(args, &response)));
         }
-        let text = String::from_utf8_lossy(&response.body).into_owned();
-        let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
-        match find_digest(&text, &name) {
+        Checksum::from_list(algorithm, list_url, &response.body, &args.url)
+    }
+
+    /// Splits `ALGORITHM:URL`. Returns `None` for any other text.
+    pub(crate) fn split_list_url(text: &str) -> Option<(&str, &str)> {
+        text.split_once(':').filter(|(_, rest)| rest.contains("://"))
+    }
+
+    /// Looks up the file with the URL or path `source` in the checksum file from `list_url`.
+    pub(crate) fn from_list(
+        algorithm: &str,
+        list_url: &str,
+        list: &[u8],
+        source: &str,
+    ) -> Result<Option<Checksum>, ModuleError> {
+        let name = if source.contains("://") {
+            file_name(&Response { url: source.to_string(), ..Response::default() })
+        } else {
+            source.rsplit('/').next().unwrap_or(source).to_string()
+        };
+        match find_digest(&String::from_utf8_lossy(list), &name) {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
             None => Err(ModuleError::failed(format!(
                 "{} contains no checksum for {name:?}",
-                without_credentials(checksum_url)
+                without_credentials(list_url)
             ))),
         }
     }

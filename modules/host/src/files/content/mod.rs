@@ -4,6 +4,8 @@ pub mod desired;
 pub mod mime_type;
 pub mod read_cache;
 mod redaction;
+#[doc(hidden)]
+pub mod staged_program;
 pub mod staging;
 pub mod stamp;
 
