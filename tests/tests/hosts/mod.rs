@@ -20,3 +20,4 @@ mod services;
 mod sessions;
 mod systems;
 mod unreadable_ledgers;
+mod verified_programs;

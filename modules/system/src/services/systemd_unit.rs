@@ -1,15 +1,17 @@
 //! The `systemd_unit` module: manages a unit file together with the running unit.
 
+mod render;
+
 use crate::services::systemd::ManagerScope;
 use contract::{arguments, module};
 use host::Host;
-use host::files::edit::lines::{require_single_field, require_single_line};
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::value::{Map, Value};
-use std::path::PathBuf;
+use protocol::value::Map;
+use render::render_unit;
+use std::path::{Path, PathBuf};
 
 choices! {
     pub enum State {
@@ -26,7 +28,8 @@ arguments! {
         content: Option<String>,
         /// The `[Unit]` section. A list value repeats its key.
         unit: Option<Map>,
-        /// The `[Service]` section.
+        /// The `[Service]` section. `Environment` may be a dictionary, whose values are taken
+        /// literally. Quote octal values such as `UMask`.
         service: Option<Map>,
         /// The `[Timer]` section.
         timer: Option<Map>,
@@ -62,7 +65,12 @@ module! {
     doc: "Manages a whole systemd unit: its file, whether it is enabled and running, and that the \
           running unit matches the file and program on disk. systemd is reloaded if the file \
           changes. A running unit is restarted if its file, its program or a watched path has \
-          changed since it started, even if an earlier apply was interrupted.",
+          changed since it started, even if an earlier apply was interrupted.\n\n\
+          The host's `systemd-analyze verify` checks the file before it is written, also in a plan. \
+          The task fails if systemd would ignore a line or refuse the unit.\n\n\
+          A service that the task starts must stay up for three seconds. If it crashes once, it must \
+          then stay up for ten. A service that is found crash-looping is restarted and checked in \
+          the same way. Repeated exits that are further apart cause a warning.",
     examples: [
         r#"{"name": "engine-example", "service": {"ExecStart": "/bin/sleep infinity"}, "install": {"WantedBy": "multi-user.target"}}"#,
         r#"{"name": "engine-example", "state": "absent"}"#,
@@ -75,8 +83,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         return remove_unit(&name, scope, file, host);
     }
+    let content = render_unit(args)?;
+    check_file(args, &name, &file, &content, host)?;
     let desired = DesiredPath {
-        entry: Some(Entry::File(Content::of(render_unit(args)?.into_bytes()))),
+        entry: Some(Entry::File(Content::of(content.into_bytes()))),
         mode: Some(args.mode.clone().unwrap_or(Mode::Bits(0o644))),
         ..DesiredPath::default()
     };
@@ -89,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         units.daemon_reload_for_unit(&name, &enabled)?;
         unit = units.observe(&name)?;
     }
-    let run = match args.state {
+    let mut run = match args.state {
         State::Started if unit.is_running() && args.restart_on_change => {
             match changed_since_start(args, &unit, file_changed, file.clone(), scope, host)? {
                 Some(_) => RunState::Restarted,
@@ -101,19 +111,85 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Restarted => RunState::Restarted,
         State::Reloaded => RunState::Reloaded,
     };
+    if matches!(run, RunState::Started | RunState::Reloaded)
+        && host.units(scope).is_crash_looping(&name, &unit)?
+    {
+        host.warn(format!("{name} is crash-looping: see `journalctl -u {name}` on the host"));
+        run = RunState::Restarted;
+    }
+    let restarts_afresh = run == RunState::Restarted && unit.is_auto_restarted();
     let desired = DesiredUnit {
-        run: Some(run),
+        run: (!restarts_afresh).then_some(run),
         enabled: Some(args.enabled),
         masked: None,
         ..DesiredUnit::default()
     };
-    let unit = host.units(scope).converge(&name, &desired)?.unit;
+    let mut unit = host.units(scope).converge(&name, &desired)?.unit;
+    if restarts_afresh {
+        host.units(scope).restart_afresh(&name, &mut unit)?;
+    }
+    if run != RunState::Stopped && host.has_changes() {
+        host.units(scope).require_stable(&name, &mut unit)?;
+    }
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())
         .with("state", if args.state == State::Stopped { "stopped" } else { "started" })
         .with("enabled", args.enabled)
         .with("status", unit.to_value()))
+}
+
+/// Fails if `content` must not become, or remain, the unit's file.
+fn check_file(
+    args: &Args,
+    name: &str,
+    file: &Path,
+    content: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let installed = match host.files().read(file) {
+        // The file is written whatever an earlier task leaves there.
+        Err(ModuleError::Unknown(_)) => None,
+        installed => installed?,
+    };
+    let is_new = installed.as_deref() != Some(content.as_bytes());
+    // A faulty unit that is already installed can always be stopped.
+    if !is_new && args.state == State::Stopped {
+        return Ok(());
+    }
+    let scope = args.scope.to_scope();
+    host.units(scope).verify_file(name, file, content, is_new)?;
+    if is_new
+        && installed.is_some()
+        && args.state != State::Stopped
+        && host.is_live()
+        && let Some(program) = required_program(content)
+        && host.files().stat_followed(program)?.is_none()
+        && host.units(scope).observe(name)?.property("SubState") == "running"
+    {
+        return Err(Failure::new(format!(
+            "{} does not exist, so the running {name} keeps its unit file",
+            program.display()
+        ))
+        .hint("correct `ExecStart`, or install the program in an earlier task")
+        .into());
+    }
+    Ok(())
+}
+
+/// Returns the program in `ExecStart`, if it must exist at that path before the unit starts.
+fn required_program(content: &str) -> Option<&Path> {
+    /// Prefixes of the settings that can create a program or make it appear at another path.
+    const PROVIDERS: [&str; 6] =
+        ["ExecStartPre", "Root", "Bind", "Extension", "MountImages", "RequiresMountsFor"];
+    let mut lines = content.lines().map(str::trim);
+    if lines.clone().any(|line| PROVIDERS.iter().any(|setting| line.starts_with(setting))) {
+        return None;
+    }
+    let program =
+        lines.find_map(|line| line.strip_prefix("ExecStart="))?.split_whitespace().next()?;
+    (program.starts_with('/') && !program.contains(['%', '\\', '"', '\'']))
+        .then(|| Path::new(program))
 }
 
 /// Returns the directory for the unit file: `path`, or the default of the scope.
@@ -172,112 +248,4 @@ fn remove_unit(
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())
         .with("state", "absent"))
-}
-
-/// Returns the unit file's content.
-fn render_unit(args: &Args) -> Result<String, ModuleError> {
-    let sections = [
-        ("Unit", &args.unit),
-        ("Service", &args.service),
-        ("Socket", &args.socket),
-        ("Timer", &args.timer),
-        ("Install", &args.install),
-    ];
-    let has_sections = sections.iter().any(|(_, s)| s.is_some());
-    match &args.content {
-        Some(_) if has_sections => {
-            Err(ModuleError::failed("`systemd_unit` takes either `content` or sections, not both"))
-        }
-        Some(content) if content.ends_with('\n') => Ok(content.clone()),
-        Some(content) => Ok(format!("{content}\n")),
-        None if !has_sections => Err(Failure::new(format!(
-            "`systemd_unit` needs a definition of the unit {}",
-            args.name
-        ))
-        .hint("set `content`, or sections such as `service: {ExecStart: …}`")
-        .into()),
-        None => {
-            let rendered =
-                sections.iter().filter_map(|(name, s)| s.as_ref().map(|s| render_section(name, s)));
-            Ok(rendered.collect::<Result<Vec<_>, _>>()?.join("\n"))
-        }
-    }
-}
-
-/// Renders one section of a unit file. A list repeats its key, and a multi-line value is continued
-/// with backslashes.
-fn render_section(name: &str, entries: &Map) -> Result<String, ModuleError> {
-    let mut text = format!("[{name}]\n");
-    for (key, value) in entries {
-        let key = key.to_string();
-        let key = require_single_field(&key, |c| c == '=' || c == '[')?;
-        for item in value.as_list().unwrap_or(std::slice::from_ref(value)) {
-            let item = match item.reveal() {
-                Value::Bool(b) => if *b { "true" } else { "false" }.to_string(),
-                Value::Null => String::new(),
-                // Unit files continue a line with a trailing backslash.
-                v => {
-                    let text = v.to_string();
-                    let lines = text.trim_end().split('\n').map(|line| {
-                        require_single_line(line).map(|line| line.trim_end_matches([' ', '\\']))
-                    });
-                    lines.collect::<Result<Vec<_>, _>>()?.join(" \\\n  ")
-                }
-            };
-            text.push_str(&format!("{key}={item}\n"));
-        }
-    }
-    Ok(text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use protocol::arguments::Arguments;
-
-    fn args(json: &str) -> Args {
-        let json: serde_json::Value = serde_json::from_str(json).unwrap();
-        Args::parse("systemd_unit", Value::from_json(&json).as_map().unwrap()).unwrap()
-    }
-
-    #[test]
-    fn sections_become_a_file() {
-        let given = args(
-            r#"{"name": "x", "install": {"WantedBy": "multi-user.target"}, "unit": {"Description": "X"},
-                "service": {"ExecStart": "/bin/x", "Environment": ["A=1", "B=2"], "RemainAfterExit": true, "LimitNOFILE": 10}}"#,
-        );
-        assert_eq!(
-            render_unit(&given).unwrap(),
-            "[Unit]\nDescription=X\n\n[Service]\nExecStart=/bin/x\nEnvironment=A=1\nEnvironment=B=2\nRemainAfterExit=true\nLimitNOFILE=10\n\n[Install]\nWantedBy=multi-user.target\n"
-        );
-    }
-
-    #[test]
-    fn values_add_no_lines() {
-        let unit_text = render_unit(&args(
-            r#"{"name": "x", "service": {"ExecStart": "/bin/x\n--port 80\n", "Nice": "5\\"}}"#,
-        ))
-        .unwrap();
-        assert_eq!(unit_text, "[Service]\nExecStart=/bin/x \\\n  --port 80\nNice=5\n");
-        for wrong in [
-            r#"{"User": "a\rExecStart=/bin/y"}"#,
-            r#"{"User=a\nNice": "1"}"#,
-            r#"{"[Install]": "1"}"#,
-        ] {
-            assert!(
-                render_unit(&args(&format!(r#"{{"name": "x", "service": {wrong}}}"#))).is_err(),
-                "{wrong}"
-            );
-        }
-    }
-
-    #[test]
-    fn content_and_sections_exclude_each_other() {
-        assert!(render_unit(&args(r#"{"name": "x", "content": "a", "unit": {}}"#)).is_err());
-        assert!(render_unit(&args(r#"{"name": "x"}"#)).is_err());
-        assert_eq!(
-            render_unit(&args(r#"{"name": "x", "content": "[Unit]"}"#)).unwrap(),
-            "[Unit]\n"
-        );
-    }
 }

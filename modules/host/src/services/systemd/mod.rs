@@ -6,6 +6,8 @@ mod converge;
 mod dbus;
 mod reload;
 mod show;
+mod stability;
+mod verify;
 
 use crate::overlay::creators::HostObject;
 use crate::{Command, Host, Output};
@@ -440,20 +442,7 @@ impl Units<'_> {
     /// last log lines.
     fn action_error(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
         let stderr = output.stderr_text();
-        let scope = if self.scope == Scope::User { "--user" } else { "--system" };
-        let log = Command::new([
-            "journalctl",
-            scope,
-            "--no-pager",
-            "-q",
-            "-o",
-            "cat",
-            "-n",
-            "8",
-            "-u",
-            name,
-        ]);
-        let log = self.host.query(&log).map(|o| o.stdout_text()).unwrap_or_default();
+        let log = self.recent_log(name);
         let state = self
             .systemctl_show(name)
             .map(|u| format!("{} ({})", u.property("ActiveState"), u.property("Result")))
@@ -467,6 +456,24 @@ impl Units<'_> {
             .hint(format!("see `journalctl -u {name}` on the host"))
             .with("rc", output.code)
             .into()
+    }
+
+    /// Returns the unit's last log lines for an error message; empty if the journal cannot be read.
+    fn recent_log(&mut self, name: &str) -> String {
+        let scope = if self.scope == Scope::User { "--user" } else { "--system" };
+        let log = Command::new([
+            "journalctl",
+            scope,
+            "--no-pager",
+            "-q",
+            "-o",
+            "cat",
+            "-n",
+            "8",
+            "-u",
+            name,
+        ]);
+        self.host.query(&log).map(|o| o.stdout_text()).unwrap_or_default()
     }
 
     /// Runs a modifying `systemctl` command, except in a plan, and fails with the message

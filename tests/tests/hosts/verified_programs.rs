@@ -1,0 +1,162 @@
+//! `systemd_unit` and `binary` check their result, as the running process shows.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use serde_json::{Value, json};
+use tests::{Hosts, Program, Run, poll_until};
+
+/// One host, reached through a login that uses sudo.
+struct Site {
+    hosts: Hosts,
+    directory: tempfile::TempDir,
+}
+
+impl Site {
+    fn new() -> Site {
+        let site = Site { hosts: Hosts::for_test(1, &[]), directory: tempfile::tempdir().unwrap() };
+        site.write("hosts.yaml", &site.hosts.inventory("ubuntu"));
+        site
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.directory.path().join(name), text).unwrap();
+    }
+
+    fn engine(&self, args: &[&str]) -> Run {
+        Program::engine(args, self.directory.path(), self.directory.path()).run()
+    }
+
+    /// Runs a command of `engine` on a playbook with one task.
+    fn run(&self, command: &[&str], task: &Value) -> Run {
+        let play =
+            json!([{"hosts": "all", "become": true, "gather_facts": false, "tasks": [task]}]);
+        self.write("site.yaml", &play.to_string());
+        self.engine(&[command, &["-i", "hosts.yaml", "site.yaml"]].concat())
+    }
+
+    fn apply(&self, task: &Value) -> Run {
+        self.run(&["apply", "--yes"], task)
+    }
+
+    fn plan(&self, task: &Value) -> Run {
+        self.run(&["plan", "--detailed-exitcode", "--out", "plan.json"], task)
+    }
+
+    /// Runs a shell command with the service's main process in `$pid`.
+    fn inspect(&self, command: &str) -> String {
+        self.hosts.sh(0, &format!("pid=$(systemctl show -P MainPID app); {command}"))
+    }
+}
+
+fn unit(service: Value) -> Value {
+    json!({"systemd_unit": {"name": "app", "service": service}})
+}
+
+#[track_caller]
+fn expect_failure(run: &Run, message: &str) {
+    let output = format!("{}{}", run.out, run.err);
+    assert!(run.code != 0 && output.contains(message), "expected `{message}`:\n{output}");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_service_gets_its_settings_and_a_bad_unit_does_not_replace_it() {
+    let site = Site::new();
+    let sleep = "/bin/sleep infinity";
+    let lower_case = unit(json!({"ExecStart": sleep, "user": "daemon"}));
+    expect_failure(&site.plan(&lower_case), "line 3 (user)");
+    expect_failure(&site.apply(&lower_case), "line 3 (user)");
+    site.hosts.sh(0, "! test -e /etc/systemd/system/app.service");
+
+    let text = "two words, \"quotes\", 'more', 100%h, $HOME, \\n and\na line";
+    let working = unit(json!({
+        "ExecStart": sleep, "User": "daemon", "Environment": {"TEXT": text}, "Restart": false,
+        "UMask": "0027", "CPUShares": 100,
+    }));
+    site.apply(&working).expect_exit(0);
+    let process =
+        "ps -o user= $pid; grep Umask /proc/$pid/status; grep -z ^TEXT= /proc/$pid/environ";
+    assert_eq!(site.inspect(process), format!("daemon\nUmask:\t0027\nTEXT={text}\0"));
+    let state = "echo $pid; cat /etc/systemd/system/app.service";
+    let before = site.inspect(state);
+    for (task, message) in [
+        (lower_case, "line 3 (user)"),
+        (unit(json!({"ExecStart": sleep, "Restart": "sometimes"})), "line 3 (Restart)"),
+        (unit(json!({"ExecStart": sleep, "Environment": "A=b c"})), "line 3 (Environment)"),
+        (unit(json!({"ExecStart": [sleep, sleep]})), "more than one ExecStart="),
+        (unit(json!({"ExecStart": "/no/program"})), "/no/program does not exist"),
+        (
+            json!({"systemd_unit": {"name": "app", "content": "[service]\nExecStart=/bin/true"}}),
+            "Unknown section",
+        ),
+    ] {
+        expect_failure(&site.apply(&task), message);
+        assert_eq!(site.inspect(state), before, "{task}");
+    }
+    site.plan(&working).expect_exit(0);
+
+    // A drop-in may complete a unit.
+    site.hosts.sh(
+        0,
+        r"cd /etc/systemd/system; mkdir app.service.d; printf '[Service]\nExecStart=/bin/sleep 999\n' >app.service.d/start.conf",
+    );
+    site.apply(&unit(json!({"User": "daemon"}))).expect_exit(0);
+    assert_eq!(site.inspect("ps -o args= $pid"), "/bin/sleep 999\n");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_crash_loop_fails_every_apply_until_it_is_fixed() {
+    let site = Site::new();
+    expect_failure(&site.apply(&unit(json!({"ExecStart": "/no/program"}))), "app.service");
+    let task = unit(json!({
+        "ExecStart": "/bin/sh -c 'test -e /srv/ready && exec sleep infinity; sleep 1; echo not ready; exit 1'",
+        "Restart": "always", "RestartSec": 1, "StartLimitInterval": 0,
+    }));
+    expect_failure(&site.apply(&task), "does not stay up");
+    let plan = site.plan(&task).expect_exit(2);
+    assert!(format!("{}{}", plan.out, plan.err).contains("crash-looping"), "{}", plan.out);
+    expect_failure(&site.engine(&["apply", "plan.json"]), "does not stay up");
+
+    // The plan holds although the service may recover by itself after the first task.
+    let fix = json!({"copy": {"dest": "/srv/ready", "content": ""}});
+    site.plan(&json!({"block": [fix, task]})).expect_exit(2);
+    site.engine(&["apply", "plan.json"]).expect_exit(0);
+    assert_eq!(site.inspect("ps -o args= $pid"), "sleep infinity\n");
+
+    // A single crash is not a loop.
+    let restarts = || site.hosts.sh(0, "systemctl show -P NRestarts app");
+    let before = restarts();
+    site.inspect("kill -KILL $pid");
+    poll_until(|| (restarts() != before).then_some(())).expect("systemd restarts the service");
+    site.plan(&task).expect_exit(0);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_program_that_cannot_run_does_not_replace_one_that_can() {
+    let site = Site::new();
+    site.hosts.sh(
+        0,
+        r"cd /srv; sed 's/libc\.so\.6/libQ.so.6/' /bin/sleep >unlinked; head -c 9000 /bin/sleep >truncated
+          sed 's,/ld-linux,/ld-other,' /bin/sleep >foreign",
+    );
+    let binary =
+        |source: &str| json!({"binary": {"name": "app", "src": source, "remote_src": true}});
+    site.apply(&binary("/bin/true")).expect_exit(0);
+    let mut other_version = binary("/bin/sleep");
+    other_version["binary"]["version"] = "0.1".into();
+    for (task, message) in [
+        (binary("/srv/unlinked"), "libQ.so.6"),
+        (binary("/srv/truncated"), "a truncated program"),
+        (binary("/srv/foreign"), "which the host lacks"),
+        (other_version, "not 0.1"),
+    ] {
+        expect_failure(&site.apply(&task), message);
+        site.hosts.sh(0, "cmp /bin/true /usr/local/bin/app");
+    }
+    site.plan(&binary("/bin/sleep")).expect_exit(2);
+    site.engine(&["apply", "plan.json"]).expect_exit(0);
+    site.hosts.sh(0, "cmp /bin/sleep /usr/local/bin/app && app 0");
+    site.plan(&binary("/bin/sleep")).expect_exit(0);
+}
