@@ -352,6 +352,23 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     );
     cluster.plan(0);
 
+    // A node that is initialised again replaces its validator and its peer ID on every node.
+    let old_key =
+        "grep -m1 '\"value\"' /var/lib/loom/chaindata/config/genesis.json.own | cut -d'\"' -f4";
+    let old_key = cluster.hosts.sh(2, old_key);
+    cluster.hosts.sh(2, "cd /var/lib/loom && runuser -u loom -- loom init --force");
+    for host in ["loom-0", "loom-2"] {
+        let limited = cluster.plan_with(&["--limit", host]).expect_exit(3);
+        assert!(limited.out.contains("the validators have changed"), "{}", limited.out);
+    }
+    cluster.apply_as_reviewed();
+    cluster.expect_connected(3);
+    for index in 0..3 {
+        let files = "cd /var/lib/loom && cat genesis.json chaindata/config/genesis.json";
+        assert!(!cluster.hosts.sh(index, files).contains(old_key.trim()), "node-{index}");
+    }
+    cluster.plan(0);
+
     // A new build is rolled out one node at a time, while the others keep serving.
     let build = cluster.checkout.path("loom-2");
     std::fs::write(
@@ -387,6 +404,13 @@ fn a_cluster_between_private_addresses_gets_another_build() {
         ])
         .expect_exit(0);
     cluster.write_inventory(1);
+    cluster.close_ports(0);
+    let flags = ["-e", "loom_firewall=false", "-e", "loom_local=false"];
+    cluster
+        .engine(&[&["apply", "--yes", "-i", "inventory/loom.yaml"], &flags[..]].concat())
+        .expect_exit(0);
+    cluster.hosts.sh(0, "systemctl is-active loom");
+    assert!(!cluster.hosts.sh(0, "nft list ruleset").contains("46656"));
     apply(0);
     let status = cluster.status(0, 1);
     assert_eq!((&status["peers"], &status["validators"]), (&serde_json::json!([]), &1.into()));
@@ -435,7 +459,7 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     let listening = sandbox.sh("ss -Hltn");
     assert!(listening.contains(":46666 ") && !listening.contains(":9999 "), "{listening}");
 
-    // The stand-in makes no blocks, so the test creates the block store.
+    // The stand-in stores no blocks, so the test creates the block store.
     let root = checkout.home().join(".local/share/loom");
     let blocks = root.join("loom-0/chaindata/data/blockstore.db");
     std::fs::create_dir(&blocks).unwrap();
@@ -450,6 +474,27 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     let plan = engine(&["plan"], &["-i", "more.yaml"]).expect_exit(0);
     assert!(plan.out.contains("start a new chain"), "{}", plan.out);
     engine(&["apply", "--yes"], &["-e", "loom_state=absent"]).expect_exit(0);
+}
+
+#[test]
+#[ignore = "needs network namespaces, iproute2 and curl"]
+fn connected_nodes_without_new_blocks_fail_the_check() {
+    let (sandbox, checkout) = (Sandbox::new(), Checkout::new());
+    let apply = |more: &[&str]| {
+        engine_with_recent_build(&sandbox, &checkout, &[&["apply", "--yes", "-i"], more].concat())
+    };
+    apply(&["inventory/local.yaml"]).expect_exit(0);
+    // The two nodes that remain are connected to each other, but are only half of the validators.
+    apply(&["inventory/local.yaml", "-e", "loom_state=absent", "--limit", "loom-2,loom-3"])
+        .expect_exit(0);
+    let inventory = std::fs::read_to_string(checkout.path("inventory/local.yaml")).unwrap();
+    let (two_nodes, _) = inventory.split_once("    loom-2:").unwrap();
+    std::fs::write(checkout.path("inventory/two.yaml"), two_nodes).unwrap();
+    let stalled =
+        apply(&["inventory/two.yaml", "playbooks/loom/check.yaml", "-e", "loom_timeout=5"]);
+    let output = format!("{}{}", stalled.out, stalled.err);
+    assert!(stalled.code != 0 && output.contains("latest_block_height"), "{output}");
+    apply(&["inventory/local.yaml", "-e", "loom_state=absent"]).expect_exit(0);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 # present or absent
 loom_state: present
 
-# The binary: a file on the controller, or a URL with its checksum (sha256:…). To upgrade, set a different build.
+# The binary: a file on the controller, or a URL with its checksum (sha256:HEX or sha256:URL). To upgrade, set a different build.
 loom_binary: ""
 loom_url: "{{ 'https://private.delegatecall.com/loom/linux/' ~ loom_build ~ '/loom' if loom_build is defined and not loom_binary else '' }}"
 loom_checksum: ""
@@ -32,5 +32,5 @@ loom_firewall: true
 # Run the nodes as local directories and processes, without root or systemd.
 loom_local: false
 
-# Seconds to wait for the nodes to connect to each other.
+# Seconds to wait for the nodes to connect to each other, and for a new block.
 loom_timeout: 60

@@ -2,19 +2,19 @@
   systemd_unit:
     name: loom
     state: absent
-  when: not loom_local
+  when: not loom_local | bool
 
 - name: Stop the process
-  command: "{{ loom_home }}/node stop"
+  command: "{{ loom_home | quote }}/node stop"
   args:
     removes: "{{ loom_home }}/loom.pid"
-  when: loom_local
+  when: loom_local | bool
 
 - name: Close the ports
   firewall:
     ports: "{{ loom_ports }}"
     state: closed
-  when: loom_firewall and not loom_local
+  when: loom_firewall | bool and not loom_local | bool
 
 - name: Remove the node's directory and keys
   file:
@@ -38,7 +38,7 @@
   user:
     name: "{{ loom_user }}"
     state: absent
-  when: not loom_local and not loom_shared_user
+  when: not loom_local | bool and not loom_shared_user
 
 - name: Record that the node is removed
   set_fact:
@@ -51,5 +51,5 @@
     state: absent
   run_once: true
   when:
-    - loom_local and loom_root is defined
+    - loom_local | bool and loom_root is defined
     - loom_nodes | map('extract', hostvars) | rejectattr('loom_removed', 'defined') | list | length == 0

@@ -20,7 +20,8 @@
     - name: Read the ids and validators of the other nodes
       slurp:
         path: "{{ loom_inventory[item.0].home }}/{{ item.1 }}"
-      loop: "{{ loom_missing | product(['nodekey', 'chaindata/config/genesis.json.own', 'genesis.json.own']) | list }}"
+      loop: >-
+        {{ loom_missing | product(['nodekey', 'chaindata/config/genesis.json.own', 'genesis.json.own', 'chaindata/config/genesis.json']) | list }}
       # Every further file of an unreachable host would wait for the connection again.
       loop_control:
         break_when: loom_missing_files is unreachable
@@ -45,6 +46,7 @@
         loom_peer: tcp://{{ loom_contents[0] | trim }}@{{ loom_inventory[item].endpoint }}
         loom_chain: {own: "{{ loom_contents[1] | from_json }}"}
         loom_contracts: {own: "{{ loom_contents[2] | from_json }}"}
+        loom_listed_validators: "{{ (loom_contents[3] | from_json).validators | map(attribute='pub_key.value') | sort }}"
       vars:
         loom_contents: "{{ loom_missing_files.results | selectattr('item.0', 'equalto', item) | map(attribute='content') | map('b64decode') | list }}"
       loop: "{{ loom_missing }}"

@@ -28,7 +28,7 @@
     home: "{{ loom_home }}"
     create_home: false
     shell: /usr/sbin/nologin
-  when: not loom_local and not loom_shared_user
+  when: not loom_local | bool and not loom_shared_user
 
 - name: Create the node's directory
   file:
@@ -57,14 +57,29 @@
     mode: "0644"
   register: loom_configuration
 
+- name: Look for the node's peer key
+  stat:
+    path: "{{ loom_home }}/chaindata/config/node_key.json"
+    get_checksum: false
+  register: loom_peer_key_file
+
+# `loom init --force` replaces the key, but not the ID that this role saved.
+- name: Forget a peer ID that is older than the key
+  file:
+    path: "{{ loom_home }}/nodekey"
+    state: absent
+  when:
+    - loom_nodekey_file.stat.exists
+    - not loom_peer_key_file.stat.exists or loom_peer_key_file.stat.ctime > loom_nodekey_file.stat.mtime
+
 - name: Generate the node's keys and its own genesis
-  command: "{{ loom_as_user }}{{ loom_path }} init"
+  command: "{{ loom_as_user }}{{ loom_path | quote }} init"
   args:
     chdir: "{{ loom_home }}"
     creates: "{{ loom_home }}/genesis.json"
 
 - name: Save the node's peer ID
-  shell: "{{ loom_as_user }}{{ loom_path }} nodekey > nodekey.new && mv nodekey.new nodekey"
+  shell: "{{ loom_as_user }}{{ loom_path | quote }} nodekey > nodekey.new && mv nodekey.new nodekey"
   args:
     chdir: "{{ loom_home }}"
     creates: "{{ loom_home }}/nodekey"
@@ -82,6 +97,7 @@
   genesis:
     path: "{{ loom_home }}/chaindata/config/genesis.json"
     state: own
+    key: pub_key.value
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
   register: loom_chain
@@ -90,6 +106,7 @@
   genesis:
     path: "{{ loom_home }}/genesis.json"
     state: own
+    key: pubKey
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
   register: loom_contracts
@@ -103,13 +120,22 @@
 # This also catches a node whose keys were replaced by hand.
 - name: Check that the chain keeps its validators
   assert:
-    that: >-
-      loom_validators | sort
-      == loom_nodes | map('extract', hostvars, ['loom_chain', 'own', 'validators']) | flatten | map(attribute='pub_key.value') | unique | sort
+    that: loom_validators | sort == loom_own_validators
     fail_msg: "the validators in the genesis of {{ inventory_hostname }} are not those of the hosts. {{ loom_genesis_advice }}"
     quiet: true
   any_errors_fatal: true
   when: loom_validators is defined and loom_blocks.stat.exists
+
+# The saved copies of a node outside the run are out of date if that node was initialised again.
+- name: Check that the nodes outside the run have the same validators
+  assert:
+    that: loom_missing | map('extract', hostvars, 'loom_listed_validators') | reject('equalto', loom_own_validators) | list | length == 0
+    fail_msg: >-
+      the validators have changed, for example by `loom init --force`, which changes the genesis of every node. Run the playbook on
+      all hosts, including {{ loom_missing | join(', ') }}
+    quiet: true
+  any_errors_fatal: true
+  when: loom_missing | length > 0
 
 - name: Merge the chain's genesis of all nodes (different validators start a new chain)
   genesis:
@@ -147,4 +173,4 @@
 - name: Open the node's ports
   firewall:
     ports: "{{ loom_ports }}"
-  when: loom_firewall and not loom_local
+  when: loom_firewall | bool and not loom_local | bool

@@ -15,7 +15,7 @@
     service:
       User: "{{ loom_user }}"
       WorkingDirectory: "{{ loom_home }}"
-      ExecStart: "{{ loom_path }} {{ loom_run }}"
+      ExecStart: "{{ loom_path | quote }} {{ loom_run }}"
       Restart: always
       RestartSec: 2
       LimitNOFILE: "{{ loom_open_files }}"
@@ -26,11 +26,11 @@
       - "{{ loom_home }}/genesis.json"
       - "{{ loom_home }}/chaindata/config/genesis.json"
       - "{{ loom_home }}/chaindata/config/config.toml"
-  when: not loom_local
+  when: not loom_local | bool
 
 - name: Run the node as a process
   include_tasks: process.yaml
-  when: loom_local
+  when: loom_local | bool
 
 - name: Wait until the node listens
   wait_for:
@@ -38,7 +38,7 @@
     timeout: "{{ loom_timeout }}"
   loop: "{{ loom_common_ports }}"
 
-# A node with a changed genesis has no peers until the other nodes have the same genesis.
+# A node with a changed genesis or port may have no peers until the other nodes have restarted too.
 - name: Wait until the node has reconnected to its peers
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
@@ -46,4 +46,4 @@
   until: loom_after.json.result.peers | default([]) | length >= loom_before.json.result.peers | default([]) | length
   retries: "{{ loom_timeout }}"
   delay: 1
-  when: not (loom_chain_genesis is changed or loom_contracts_genesis is changed)
+  when: not (loom_chain_genesis is changed or loom_contracts_genesis is changed or loom_peer_port is changed)

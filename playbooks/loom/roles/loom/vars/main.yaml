@@ -5,19 +5,22 @@ loom_ports: "{{ ([loom_query_port] if loom_query_port | int else []) + loom_comm
 # `user` and `working_directory` are usually the login account and its home, which the playbook must not modify or remove.
 loom_shared_user: "{{ loom_build is defined and loom_user == user | default('') }}"
 loom_shared_home: "{{ loom_build is defined and loom_home == working_directory | default('') }}"
-loom_files: [chaindata, app.db, evm.db, receipts_db, genesis.json, genesis.json.own, loom.yml, nodekey, node, loom.log]
+loom_files: [chaindata, app.db, evm.db, receipts_db, genesis.json, genesis.json.own, genesis.json.own.merged, loom.yml, nodekey, node, loom.log]
 loom_genesis_advice: >-
   Nodes that have blocks keep the genesis that they started with, so a new genesis would split the cluster into two chains. To keep the
   chain, restore the group's hosts and their keys. To start a new chain and DELETE ALL BLOCKS AND STATE, stop the service and run
   `loom reset` in {{ loom_home }} on every node, then apply again
 # A node's keys and files are owned by its user from creation.
-loom_as_user: "{{ '' if loom_local else 'runuser -u ' ~ loom_user ~ ' -- ' }}"
-loom_owner: "{{ omit if loom_local else loom_user }}"
+loom_as_user: "{{ '' if loom_local | bool else 'runuser -u ' ~ loom_user ~ ' -- ' }}"
+loom_owner: "{{ omit if loom_local | bool else loom_user }}"
 loom_others: "{{ loom_nodes | reject('equalto', inventory_hostname) | list }}"
 loom_peers: "{{ loom_others | map('extract', hostvars, 'loom_peer') | join(',') }}"
 loom_run: "run{{ ' ' ~ (loom_peers_option ~ ' ' ~ loom_peers) | trim if loom_others else '' }}"
 loom_new_nodes: >-
   {{ ansible_play_hosts | map('extract', hostvars) | rejectattr('loom_genesis_file.stat.exists') | map(attribute='inventory_hostname') | list }}
+# The validators that the nodes have now, according to their own genesis files.
+loom_own_validators: >-
+  {{ loom_nodes | map('extract', hostvars, ['loom_chain', 'own', 'validators']) | flatten | map(attribute='pub_key.value') | unique | sort }}
 # Nodes that dropped out of the run after it started.
 loom_failed: "{{ loom_nodes | reject('in', ansible_play_hosts + loom_missing) | list }}"
 # Each node's settings according to the inventory. `hostvars` has no role defaults, so they are repeated here.

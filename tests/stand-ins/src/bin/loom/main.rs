@@ -1,10 +1,11 @@
 //! A stand-in for Loom's `loom` program. It has the same commands, files and ports, with real keys
-//! and connections but no chain. It imitates a build of 2018, or with [`stand_ins::release`] the
+//! and connections, but it only counts blocks. It imitates a build of 2018, or with [`stand_ins::release`] the
 //! release `2021`.
 //!
 //! In addition, `GET /status` on any HTTP port reports what tests need: the peers that this node
 //! has reached, the number of validators in each genesis file, and the digest of both files.
 
+mod chain;
 mod config;
 mod home;
 mod http;

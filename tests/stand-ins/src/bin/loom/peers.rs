@@ -1,6 +1,7 @@
 //! A running node: it listens, dials every peer, and stays connected to those with the right key
 //! and genesis.
 
+use crate::chain::Chain;
 use crate::config::{self, Build, address};
 use crate::home::{self, Genesis};
 use crate::key::{Key, verified_signer};
@@ -22,7 +23,7 @@ struct Peer {
 /// The node's identity in the handshake: its key, and the genesis that both ends must share.
 pub(crate) struct Validator {
     key: Key,
-    genesis: Genesis,
+    pub(crate) genesis: Genesis,
 }
 
 /// The state of a running node.
@@ -56,13 +57,12 @@ pub(crate) fn run(directory: &Path, build: Build, peers: &[String]) -> Result<()
     }));
     let p2p = listen(address(&config::peer_url(directory, build)?)?)?;
     let urls = match build {
-        Build::Of2018 => vec![
-            config.query_server_host,
-            config.rpc_listen_address,
-            format!("tcp://0.0.0.0:{}", config.rpc_proxy_port),
-        ],
-        Build::Of2021 => vec![config.rpc_listen_address, config.rpc_bind_address],
+        Build::Of2018 => {
+            vec![config.query_server_host, format!("tcp://0.0.0.0:{}", config.rpc_proxy_port)]
+        }
+        Build::Of2021 => vec![config.rpc_bind_address],
     };
+    let rpc = listen(address(&config.rpc_listen_address)?)?;
     let services = urls.iter().map(|url| listen(address(url)?)).collect::<Result<Vec<_>, _>>()?;
     println!(
         "node {} with {} validators, {} peers",
@@ -72,8 +72,13 @@ pub(crate) fn run(directory: &Path, build: Build, peers: &[String]) -> Result<()
     );
     for service in services {
         let node = Arc::clone(&node);
-        thread::spawn(move || http::serve(&service, &node));
+        thread::spawn(move || http::serve(&service, &node, None));
     }
+    let chain = Arc::new(Chain::default());
+    let (rpc_node, rpc_chain) = (Arc::clone(&node), Arc::clone(&chain));
+    thread::spawn(move || http::serve(&rpc, &rpc_node, Some(rpc_chain)));
+    let validator = Arc::clone(&node);
+    thread::spawn(move || chain.grow(&validator));
     for peer in peers {
         let node = Arc::clone(&node);
         thread::spawn(move || node.keep_dialing(&peer.address, &peer.id, || true));
