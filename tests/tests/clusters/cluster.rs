@@ -348,7 +348,7 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     );
     cluster.hosts.sh(
         1,
-        "cd /var/lib/loom && cp genesis.json genesis.json.own && chown loom: genesis.json.own",
+        "cd /var/lib/loom && mv genesis.json.own /root && cp genesis.json genesis.json.own && chown loom: genesis.json.own",
     );
     cluster.plan(0);
 
@@ -357,6 +357,10 @@ fn a_cluster_between_private_addresses_gets_another_build() {
         "grep -m1 '\"value\"' /var/lib/loom/chaindata/config/genesis.json.own | cut -d'\"' -f4";
     let old_key = cluster.hosts.sh(2, old_key);
     cluster.hosts.sh(2, "cd /var/lib/loom && runuser -u loom -- loom init --force");
+    // The merged genesis that node 1 has as its own still lists the old key.
+    let refused = cluster.plan_with(&[]).expect_exit(3);
+    assert!(refused.out.contains("more validators than there are nodes"), "{}", refused.out);
+    cluster.hosts.sh(1, "mv /root/genesis.json.own /var/lib/loom");
     for host in ["loom-0", "loom-2"] {
         let limited = cluster.plan_with(&["--limit", host]).expect_exit(3);
         assert!(limited.out.contains("the validators have changed"), "{}", limited.out);

@@ -126,6 +126,18 @@
   any_errors_fatal: true
   when: loom_validators is defined and loom_blocks.stat.exists
 
+# A saved copy that was taken from a merged genesis keeps validators that their nodes have since replaced.
+- name: Check that every validator belongs to a node
+  assert:
+    that:
+      - loom_own_validators | length <= loom_nodes | length
+      - loom_own_contract_validators | length <= loom_nodes | length
+    fail_msg: >-
+      the nodes contribute more validators than there are nodes. In genesis.json.own and chaindata/config/genesis.json.own of every
+      node, keep only that node's validator
+    quiet: true
+  any_errors_fatal: true
+
 # The saved copies of a node outside the run are out of date if that node was initialised again.
 - name: Check that the nodes outside the run have the same validators
   assert:

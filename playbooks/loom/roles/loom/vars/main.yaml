@@ -21,6 +21,9 @@ loom_new_nodes: >-
 # The validators that the nodes have now, according to their own genesis files.
 loom_own_validators: >-
   {{ loom_nodes | map('extract', hostvars, ['loom_chain', 'own', 'validators']) | flatten | map(attribute='pub_key.value') | unique | sort }}
+loom_own_contract_validators: >-
+  {{ loom_nodes | map('extract', hostvars, ['loom_contracts', 'own', 'contracts']) | flatten | selectattr('init.validators', 'defined')
+     | map(attribute='init.validators') | flatten | map(attribute='pubKey') | unique | list }}
 # Nodes that dropped out of the run after it started.
 loom_failed: "{{ loom_nodes | reject('in', ansible_play_hosts + loom_missing) | list }}"
 # Each node's settings according to the inventory. `hostvars` has no role defaults, so they are repeated here.
