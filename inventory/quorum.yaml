@@ -7,6 +7,8 @@ quorum:
     # The GoQuorum binaries on the controller.
     quorum_binary: "{{ inventory_dir }}/../geth"
     quorum_bootnode_binary: "{{ inventory_dir }}/../bootnode"
+    # By default, geth asks the local router to forward its ports from the internet.
+    quorum_options: [--nat, none]
   hosts:
     quorum-0:
       ansible_host: 203.0.113.20

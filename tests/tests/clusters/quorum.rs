@@ -1,13 +1,19 @@
 //! A Quorum Raft cluster on real hosts: planning, applying, repairing, growing, shrinking and
 //! removing it.
+//!
+//! The nodes are stand-ins, unless `ENGINE_QUORUM_GETH` is the absolute path of GoQuorum's `geth`
+//! (2.5 or later), with `bootnode` in the same directory.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod membership;
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use stand_ins::release::copy_as;
 use std::collections::BTreeMap;
 use std::net::TcpListener;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use tests::checkout::Checkout;
 use tests::http::{Request, serve};
@@ -16,6 +22,22 @@ use tests::program::{binary_path, repository_root};
 use tests::{Hosts, Program, Run, poll_until};
 
 const BACKENDS: &str = "/etc/quorum-backends.cfg";
+
+/// Returns the path of `geth` or `bootnode`.
+fn program(name: &str) -> PathBuf {
+    match std::env::var_os("ENGINE_QUORUM_GETH").map(PathBuf::from) {
+        Some(geth) if name == "geth" => geth,
+        Some(geth) => geth.with_file_name(name),
+        None => binary_path(name),
+    }
+}
+
+/// Returns a free transfer of nothing on chain 10, which differs for each `number` from 1 to 127.
+///
+/// It needs no key: the signature (r = 1, s = `number`) is valid for some unused account.
+fn transaction(number: u8) -> String {
+    format!("0xdf808082520894{}80803701{number:02x}", "11".repeat(20))
+}
 
 /// The registrations, by node, in a mock Consul catalog.
 type Entries = Arc<Mutex<BTreeMap<String, Value>>>;
@@ -47,7 +69,11 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Cluster {
-        let hosts = Hosts::for_test(count, &[]);
+        Cluster::with_packages(count, &[])
+    }
+
+    fn with_packages(count: usize, packages: &[&str]) -> Cluster {
+        let hosts = Hosts::for_test(count, packages);
         let listener = TcpListener::bind((hosts.gateway(), 0)).unwrap();
         let (catalog_url, entries) =
             (format!("http://{}", listener.local_addr().unwrap()), Entries::default());
@@ -80,11 +106,13 @@ impl Cluster {
         let text =
             std::fs::read_to_string(repository_root().join("inventory/quorum.yaml")).unwrap();
         let (head, _) = text.split_once("  hosts:\n").unwrap();
-        let mut text = head.to_owned();
+        // A real node must contact nothing but the other test hosts.
+        assert!(head.contains("quorum_options: [--nat, none]"));
+        let mut text = head.replace("[--nat, none]", "[--nat, none, --bootnodes=]");
         for name in ["geth", "bootnode"] {
             text = text.replace(
                 &format!("{{{{ inventory_dir }}}}/../{name}"),
-                &binary_path(name).to_string_lossy(),
+                &program(name).to_string_lossy(),
             );
         }
         text += &format!("    quorum_catalog: {}\n    quorum_backends: {BACKENDS}\n", self.catalog);
@@ -108,7 +136,10 @@ impl Cluster {
     fn engine(&self, command: &[&str], playbook: &str, more: &[&str]) -> Run {
         let path = format!("playbooks/quorum/{playbook}");
         let playbooks: &[&str] = if playbook.is_empty() { &[] } else { &[&path] };
-        let args = [command, &["-i", "inventory/quorum.yaml"], playbooks, more].concat();
+        self.run(&[command, &["-i", "inventory/quorum.yaml"], playbooks, more].concat())
+    }
+
+    fn run(&self, args: &[&str]) -> Run {
         Program::engine(args, &self.checkout.home(), &self.checkout.root()).run()
     }
 
@@ -141,7 +172,18 @@ impl Cluster {
     /// Returns the member IDs according to this node.
     fn members(&self, index: usize) -> Vec<u64> {
         let answer = self.rpc(index, "raft_cluster", &json!([]));
-        answer["result"].as_array().unwrap().iter().map(|m| m["raftId"].as_u64().unwrap()).collect()
+        let members = answer["result"].as_array().unwrap();
+        let mut ids: Vec<u64> = members.iter().map(|m| m["raftId"].as_u64().unwrap()).collect();
+        ids.sort_unstable();
+        ids
+    }
+
+    /// Waits until this node reports the member `raft_id` as down.
+    #[track_caller]
+    fn wait_until_inactive(&self, index: usize, raft_id: u64) {
+        let is_down = |member: &Value| member["raftId"] == raft_id && member["nodeActive"] == false;
+        let members = || self.rpc(index, "raft_cluster", &json!([]))["result"].take();
+        assert!(poll_until(|| members().as_array()?.iter().any(is_down).then_some(())).is_some());
     }
 
     fn static_nodes(&self, index: usize) -> String {
@@ -150,11 +192,11 @@ impl Cluster {
 
     /// Sends a transaction and asserts that all nodes have it in the same block.
     #[track_caller]
-    fn expect_blocks(&self, transaction: &str) {
+    fn expect_blocks(&self, number: u8) {
         self.engine(
             &["apply", "--yes"],
             "check.yaml",
-            &["-e", &format!("quorum_transaction={transaction}")],
+            &["-e", &format!("quorum_transaction={}", transaction(number))],
         )
         .expect_exit(0);
     }
@@ -174,16 +216,18 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(lock(&cluster.entries).is_empty(), "a plan registered something");
     cluster.converge();
     cluster.expect_registered(&[0, 1, 2]);
-    cluster.expect_blocks("0x01");
+    cluster.expect_blocks(1);
     assert_eq!(cluster.members(0), [1, 2, 3]);
     let list = cluster.static_nodes(0);
     assert!((1..3).all(|index| cluster.static_nodes(index) == list), "the lists differ");
 
     // The mistakes that the guide warns about: steps that are repeated or done too early.
     let key = cluster.hosts.sh(1, "cat /var/lib/quorum/data/nodekey");
-    cluster.hosts.sh(1, "runuser -u quorum -- geth --datadir /var/lib/quorum/data init /var/lib/quorum/genesis.json");
-    let other = "sed 's/\"chainId\": 10/\"chainId\": 11/' /var/lib/quorum/genesis.json >/tmp/other && ! geth --datadir /var/lib/quorum/data init /tmp/other 2>&1";
+    cluster.hosts.sh(1, "systemctl stop quorum && runuser -u quorum -- geth --datadir /var/lib/quorum/data init /var/lib/quorum/genesis.json");
+    let other = "sed s/0xE0000000/0xE0000001/ /var/lib/quorum/genesis.json >/tmp/other && ! runuser -u quorum -- geth --datadir /var/lib/quorum/data init /tmp/other 2>&1";
     assert!(cluster.hosts.sh(1, other).contains("incompatible genesis"));
+    cluster.hosts.sh(1, "systemctl start quorum");
+    cluster.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0);
     let enodes: Vec<String> = serde_json::from_str(&list).unwrap();
     assert!(
         cluster.rpc(0, "raft_addPeer", &json!([enodes[1]]))["error"]["message"]
@@ -231,7 +275,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
 
     // A new binary is rolled out one node at a time, so a majority keeps running.
     let upgrade = cluster.checkout.path("geth-2");
-    copy_as("24.4.1", &binary_path("geth"), &upgrade).unwrap();
+    copy_as("24.4.1", &program("geth"), &upgrade).unwrap();
     let binary = format!("quorum_binary={}", upgrade.display());
     let (min_listening, polls) = cluster.hosts.min_listening_during(3, 50400, || {
         cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", &binary]).expect_exit(0);
@@ -270,7 +314,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(plan.resources("quorum-0").is_empty(), "{}", plan.out);
     cluster.converge();
     assert_eq!(cluster.members(0), [1, 3, 4]);
-    cluster.expect_blocks("0x02");
+    cluster.expect_blocks(2);
 
     // A node joins through members that --limit excludes. The full run then adds it to their lists
     // of backends.
@@ -283,7 +327,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let own: Vec<String> = serde_json::from_str(&cluster.static_nodes(3)).unwrap();
     assert!(own.len() == 1 && own[0].contains(&cluster.hosts.address(3)), "{own:?}");
     cluster.expect_registered(&[0, 1, 2, 3]);
-    cluster.expect_blocks("0x03");
+    cluster.expect_blocks(3);
 
     // `-e quorum_state=absent` with --limit removes one node from a cluster that continues.
     let plan =
@@ -335,7 +379,7 @@ fn version_2_2_5_forms_a_cluster_that_grows_and_shrinks() {
     let geth = cluster.checkout.path("geth-2.2.5");
     copy_as("2.2.5", &binary_path("geth"), &geth).unwrap();
     let binary = format!("quorum_binary={}", geth.display());
-    let options = ["-e", binary.as_str(), "-e", r#"{"quorum_learner_first": false}"#];
+    let options = ["-e", binary.as_str(), "-e", "quorum_learner_first=false"];
     let converge = |count: usize, absent: &[usize], members: &[u64]| {
         cluster.write_inventory(count, absent);
         cluster.engine(&["apply", "--yes"], "site.yaml", &options).expect_exit(0);
@@ -344,6 +388,8 @@ fn version_2_2_5_forms_a_cluster_that_grows_and_shrinks() {
     };
     converge(2, &[], &[1, 2]);
     assert!(cluster.hosts.sh(0, "! geth --http 2>&1").contains("not defined: --http"));
+    cluster.write_inventory(3, &[]);
+    expect_refused(&cluster.plan_with(&options[..2]), "quorum-2", "has no learners");
     converge(3, &[], &[1, 2, 3]);
     converge(3, &[2], &[1, 2]);
 }

@@ -31,6 +31,9 @@ quorum_private_config: ignore
 # Milliseconds between blocks while there are transactions.
 quorum_block_time: 50
 
+# Extra arguments for geth, e.g. [--nat, none].
+quorum_options: []
+
 # How many nodes must have registered before a new cluster starts.
 quorum_expected: "{{ quorum_nodes | length }}"
 

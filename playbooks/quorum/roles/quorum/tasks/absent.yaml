@@ -1,20 +1,33 @@
-- name: Take the node out of the cluster
-  uri:
-    url: "{{ quorum_rpc }}"
-    method: POST
-    body_format: json
-    body: {jsonrpc: "2.0", id: 1, method: raft_removePeer, params: ["{{ item.raftId }}"]}
-  loop: >-
-    {{ quorum_at_own_address if quorum_remaining and quorum_living | difference([inventory_hostname]) else [] }}
-  loop_control:
-    label: "{{ item.raftId }}"
-  delegate_to: "{{ quorum_gateway }}"
-  throttle: 1
-  register: quorum_taken_out
-  until: quorum_taken_out.json.error is not defined
-  retries: "{{ quorum_timeout }}"
-  delay: 1
-  changed_when: true
+# The key and the chain are the last means to recover a cluster that has lost its majority.
+- name: Verify that the cluster continues without the node
+  when: quorum_started.stat.exists and quorum_survivors | length > 0
+  delegate_to: "{{ quorum_witness }}"
+  block:
+    - name: Check that the cluster does not list the node
+      uri:
+        url: "{{ hostvars[quorum_witness].quorum_url }}"
+        method: POST
+        body_format: json
+        body: {jsonrpc: "2.0", id: 1, method: raft_cluster, params: []}
+      register: quorum_view
+      until: >-
+        quorum_listed | length > 0 and quorum_node.id not in quorum_listed | map(attribute='nodeId') | list
+        and quorum_listed | map(attribute='raftId') | intersect(quorum_own_members | map(attribute='id')) | length == 0
+      retries: "{{ quorum_timeout }}"
+      delay: 1
+      changed_when: false
+
+    - name: Wait until the remaining nodes have a leader
+      uri:
+        url: "{{ hostvars[quorum_witness].quorum_url }}"
+        method: POST
+        body_format: json
+        body: {jsonrpc: "2.0", id: 1, method: raft_leader, params: []}
+      register: quorum_leader
+      until: quorum_leader.json.result is defined
+      retries: "{{ quorum_timeout }}"
+      delay: 1
+      changed_when: false
 
 - name: Query the catalog
   uri:
@@ -40,7 +53,7 @@
   firewall:
     ports: "{{ quorum_ports }}"
     state: closed
-  when: quorum_firewall
+  when: quorum_firewall | bool
 
 - name: Remove the node's directory, key, chain and binaries
   file:

@@ -1,12 +1,14 @@
 - name: Check that every node is a member
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ quorum_url | default(quorum_rpc) }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: raft_cluster, params: []}
   register: quorum_seen
   until: >-
-    quorum_active | length == quorum_nodes | length if quorum_in_run == quorum_nodes else quorum_address in quorum_active
+    quorum_active | length == quorum_nodes | length and quorum_seen.json.result | length == quorum_nodes | length
+    if quorum_in_run == quorum_nodes and groups['quorum'] | difference(ansible_play_hosts_all) | length == 0
+    else quorum_address in quorum_active
   vars:
     # Before 2.5, members had no `nodeActive`; before 2.4, they had no `role` and `hostname` was called `ip`.
     quorum_active: >-
@@ -21,7 +23,7 @@
 
 - name: Send a transaction
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ quorum_url | default(quorum_rpc) }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_sendRawTransaction, params: ["{{ quorum_transaction }}"]}
@@ -32,7 +34,7 @@
 
 - name: Wait until the transaction is in a block on every node
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ quorum_url | default(quorum_rpc) }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_getTransactionReceipt, params: ["{{ quorum_sent.json.result }}"]}
@@ -45,7 +47,7 @@
 
 - name: Read the newest block
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ quorum_url | default(quorum_rpc) }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_blockNumber, params: []}
@@ -54,7 +56,7 @@
 
 - name: Read the block that all nodes have
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ quorum_url | default(quorum_rpc) }}"
     method: POST
     body_format: json
     body:

@@ -2,7 +2,37 @@
   include_tasks: observe.yaml
 
 - name: Make the node {{ quorum_state }}
-  include_tasks: "{{ quorum_state }}.yaml"
+  include_tasks: present.yaml
+  when: quorum_state == 'present'
+
+# Raft drops a membership change while another is pending. Every host therefore follows the next three loops, and only one acts at a time.
+- name: Remove the stopped members that are no longer wanted
+  include_tasks: remove.yaml
+  loop: "{{ quorum_stopped_removals }}"
+  loop_control:
+    loop_var: quorum_member
+    label: "{{ quorum_member.address }}"
+  vars:
+    quorum_via: "{{ quorum_gateway }}"
+
+- name: Join the cluster
+  include_tasks: join.yaml
+  loop: "{{ quorum_joining }}"
+  loop_control:
+    loop_var: quorum_newcomer
+
+- name: Remove the running members that are leaving
+  include_tasks: remove.yaml
+  loop: "{{ quorum_running_removals }}"
+  loop_control:
+    loop_var: quorum_member
+    label: "{{ quorum_member.address }}"
+  vars:
+    quorum_via: "{{ quorum_witness }}"
+
+- name: Make the node {{ quorum_state }}
+  include_tasks: absent.yaml
+  when: quorum_state == 'absent'
 
 # The check counts the members, so it must follow the removal of other nodes.
 - name: Check the nodes

@@ -5,13 +5,20 @@
     # If this host's own values differ from the inventory, a play or role variable overrides them, and would override the others too.
     - name: Check that the inventory describes the nodes
       assert:
-        that: "quorum_inventory[inventory_hostname] == {'home': quorum_home, 'rpc': quorum_rpc, 'endpoint': quorum_seat}"
-        fail_msg: set quorum_home, quorum_address and quorum_rpc_port in the inventory, or run the playbook on all hosts
+        that: >-
+          quorum_inventory[inventory_hostname] == {'home': quorum_home, 'address': quorum_address, 'rpc': quorum_rpc, 'endpoint': quorum_seat}
+        fail_msg: set quorum_home, quorum_address, quorum_rpc_address and quorum_rpc_port in the inventory, or run the playbook on all hosts
         quiet: true
 
     - name: Record the addresses of the other nodes
       set_fact:
         quorum_seat: "{{ quorum_inventory[item].endpoint }}"
+        quorum_url: "{{ quorum_inventory[item].rpc }}"
+        # A port of 0 matches any, because the play may set it.
+        quorum_node:
+          id: ""
+          address: "{{ quorum_inventory[item].address }}"
+          raft_port: "{{ hostvars[item].quorum_raft_port | default(0) }}"
       loop: "{{ quorum_missing }}"
       delegate_to: "{{ item }}"
       delegate_facts: true
@@ -79,7 +86,7 @@
         that: quorum_living | length > 0
         fail_msg: no member of the cluster answers, so {{ inventory_hostname }} cannot join. Start them first
         quiet: true
-      when: quorum_state == 'present' and quorum_joins and not quorum_joined.stat.exists
+      when: quorum_state == 'present' and quorum_joins
 
     # The majority decides which version of these files is right, and an unreachable node could change the majority.
     - name: Check that the members agree on the genesis and the node list

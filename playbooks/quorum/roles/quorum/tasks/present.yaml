@@ -45,7 +45,7 @@
 
 - name: Record the node's peer URL
   set_fact:
-    quorum_enode: enode://{{ quorum_id.content | b64decode | trim }}@{{ quorum_address }}:{{ quorum_p2p_port }}?discport=0&raftport={{ quorum_raft_port }}
+    quorum_enode: enode://{{ quorum_own_key }}@{{ quorum_address }}:{{ quorum_p2p_port }}?discport=0&raftport={{ quorum_raft_port }}
 
 - name: Wait until the expected number of nodes has registered
   assert:
@@ -67,10 +67,6 @@
     cmd: runuser -u {{ quorum_user }} -- {{ quorum_path }} --datadir {{ quorum_data }} init {{ quorum_home }}/genesis.json
     creates: "{{ quorum_data }}/geth/chaindata"
 
-- name: Join the cluster
-  include_tasks: join.yaml
-  when: quorum_joins and not quorum_joined.stat.exists
-
 - name: Write the list of nodes
   copy:
     content: "{{ quorum_kept_list if quorum_kept_list and not quorum_joins and not quorum_joined.stat.exists else lookup('template', 'static-nodes.json.j2') }}"
@@ -79,39 +75,12 @@
     group: "{{ quorum_user }}"
     mode: "0644"
 
-- name: Read the assigned Raft ID
-  slurp:
-    path: "{{ quorum_home }}/raft-id"
-  register: quorum_raft_id
-  when: quorum_joins or quorum_joined.stat.exists
-
 - name: Open the node's ports
   firewall:
     ports: "{{ quorum_ports }}"
-  when: quorum_firewall
+  when: quorum_firewall | bool
 
-# A node that is not in service has nothing to lose, and may need the restart to recover.
-- name: Run the node
-  import_tasks: unit.yaml
-  vars:
-    quorum_restart_now: "{{ quorum_serving.json.result is not defined }}"
-
-- name: Register in the catalog
-  include_tasks: register.yaml
-  when: quorum_catalog | length > 0
-
-- name: Wait until the node reports a leader
-  uri:
-    url: "{{ quorum_rpc }}"
-    method: POST
-    body_format: json
-    body: {jsonrpc: "2.0", id: 1, method: raft_leader, params: []}
-  register: quorum_leader
-  until: quorum_leader.json.result is defined
-  retries: "{{ quorum_timeout }}"
-  delay: 1
-  changed_when: false
-
-- name: Promote a learner to a voter
-  include_tasks: promote.yaml
-  when: quorum_learns
+# New nodes start later, one at a time.
+- name: Start a founding or existing member
+  include_tasks: run.yaml
+  when: not quorum_joins

@@ -1,6 +1,6 @@
 - name: Read a member's block height
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ hostvars[quorum_gateway].quorum_url }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_blockNumber, params: []}
@@ -10,7 +10,7 @@
 
 - name: Wait until the learner has caught up
   uri:
-    url: "{{ quorum_rpc }}"
+    url: "{{ quorum_url }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_blockNumber, params: []}
@@ -20,16 +20,23 @@
   delay: 1
   changed_when: false
 
-- name: Promote it to a voter
-  uri:
-    url: "{{ quorum_rpc }}"
-    method: POST
-    body_format: json
-    body: {jsonrpc: "2.0", id: 1, method: raft_promoteToPeer, params: ["{{ quorum_raft_id.content | b64decode | trim | int }}"]}
-  delegate_to: "{{ quorum_gateway }}"
-  throttle: 1
-  register: quorum_promoted
-  until: quorum_promoted.json.result | default(false)
-  retries: "{{ quorum_timeout }}"
-  delay: 1
-  changed_when: true
+- name: Make the learner a voter
+  vars:
+    quorum_via: "{{ quorum_gateway }}"
+    quorum_change: {jsonrpc: "2.0", id: 1, method: raft_promoteToPeer, params: ["{{ quorum_own_id }}"]}
+    quorum_is_committed: >-
+      {{ quorum_listed | selectattr('raftId', 'equalto', quorum_own_id) | selectattr('role', 'in', ['minter', 'verifier']) | list | length > 0 }}
+  block:
+    # The request fails if the node is a voter already, so only the member list decides.
+    - name: Promote it to a voter
+      uri:
+        url: "{{ hostvars[quorum_via].quorum_url }}"
+        method: POST
+        body_format: json
+        body: "{{ quorum_change }}"
+      delegate_to: "{{ quorum_via }}"
+      throttle: 1
+      changed_when: true
+
+    - name: Confirm the promotion
+      import_tasks: confirm.yaml

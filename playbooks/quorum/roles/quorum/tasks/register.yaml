@@ -14,9 +14,9 @@
       Service:
         ID: "{{ quorum_service }}-{{ inventory_hostname }}"
         Service: "{{ quorum_service }}"
-        Address: "{{ quorum_address }}"
+        Address: "{{ quorum_client_address }}"
         Port: "{{ quorum_rpc_port | int }}"
   changed_when: true
   when: >-
-    quorum_entries.json | selectattr('Node', 'equalto', inventory_hostname) | selectattr('ServiceAddress', 'equalto', quorum_address)
-    | selectattr('ServicePort', 'equalto', quorum_rpc_port) | list | length == 0
+    quorum_entries.json | selectattr('Node', 'equalto', inventory_hostname) | selectattr('ServiceAddress', 'equalto', quorum_client_address)
+    | selectattr('ServicePort', 'equalto', quorum_rpc_port | int) | list | length == 0

@@ -15,7 +15,7 @@
     # With one or two voters, a restart interrupts the chain even if all are active. Before 2.5, members had no `nodeActive`.
     - name: Wait until enough other members are active to keep the chain running
       uri:
-        url: "{{ quorum_rpc }}"
+        url: "{{ quorum_url | default(quorum_rpc) }}"
         method: POST
         body_format: json
         body: {jsonrpc: "2.0", id: 1, method: raft_cluster, params: []}
@@ -39,6 +39,10 @@
       import_tasks: unit.yaml
       vars:
         quorum_restart_now: true
+
+    - name: Record where the restarted node answers
+      set_fact:
+        quorum_url: "{{ quorum_rpc }}"
 
     - name: Wait until the restarted node reports a leader
       uri:

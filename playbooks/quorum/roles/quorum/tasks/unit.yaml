@@ -15,6 +15,7 @@
         --raft --raftport {{ quorum_raft_port }} --raftblocktime {{ quorum_block_time }} --port {{ quorum_p2p_port }}
         --rpc --rpcaddr {{ quorum_rpc_address }} --rpcport {{ quorum_rpc_port }} --rpcapi admin,eth,net,raft
         {{- ' --raftjoinexisting ' ~ (quorum_raft_id.content | b64decode | trim) if quorum_joins or quorum_joined.stat.exists else '' }}
+        {{- quorum_quoted_options }}
       Restart: always
       RestartSec: 2
     install:

@@ -80,6 +80,15 @@ struct Options {
     /// Ignored; peer discovery is not implemented
     #[arg(long = "nodiscover")]
     _nodiscover: bool,
+    /// Ignored; ports are never mapped
+    #[arg(long = "nat")]
+    _nat: Option<String>,
+    /// Ignored; peer discovery is not implemented
+    #[arg(long = "bootnodes")]
+    _bootnodes: Option<String>,
+    /// Ignored
+    #[arg(long = "identity")]
+    _identity: Option<String>,
     /// Ignored; the genesis block identifies the network
     #[arg(long = "networkid")]
     _networkid: Option<u64>,

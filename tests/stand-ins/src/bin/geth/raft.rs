@@ -2,7 +2,8 @@
 //!
 //! It follows Raft's rules: one vote per term, the most up-to-date log wins, an entry is committed
 //! once a majority of voters has it, and a leader that cannot reach a majority steps down.
-//! Membership changes go through the log, one at a time.
+//! Membership changes go through the log, one at a time. As in GoQuorum, the caller gets an answer
+//! before a change is committed, and the leader silently drops a change while another is pending.
 
 use crate::datadir::{Entry, State, Storage};
 use crate::replicated::{Change, ReplicatedState};
@@ -20,8 +21,8 @@ const TICK: Duration = Duration::from_millis(50);
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// How long a joining node waits to be contacted by the cluster.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a change may take to be committed.
-const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the leader holds a proposed change, so that a fast network hides no race from a test.
+const PROPOSAL_DELAY: Duration = Duration::from_millis(500);
 /// The maximum number of entries per message.
 const MAX_BATCH_ENTRIES: usize = 500;
 
@@ -48,6 +49,8 @@ pub(crate) struct RaftState {
     in_flight: BTreeSet<u16>,
     /// Removed members that are still being notified of their removal.
     leaving: BTreeMap<u16, (Enode, Instant)>,
+    /// The membership change that the leader has accepted but not yet appended, and since when.
+    proposal: Option<(Change, Instant)>,
     refused_by: BTreeSet<u16>,
     last_block_at: Instant,
 }
@@ -97,6 +100,24 @@ fn initial_state(start: &StartOptions) -> Result<State, String> {
     Ok(State { raft_id, initial: start.static_nodes.clone(), ..State::default() })
 }
 
+impl RaftState {
+    /// Accepts a membership change, unless this member does not lead, another change is pending or
+    /// no voter would remain. Returns whether it was accepted.
+    fn accept_proposal(&mut self, change: Change) -> bool {
+        let uncommitted = &self.log[self.persistent.commit..];
+        let is_busy = self.proposal.is_some()
+            || uncommitted.iter().any(|entry| !matches!(entry.change, Change::Block { .. }));
+        let removes_last_voter =
+            matches!(change, Change::Remove { raft_id } if self.replicated.voters() == [raft_id]);
+        if self.role != Role::Leader || is_busy || removes_last_voter {
+            println!("dropped the proposal {change:?}");
+            return false;
+        }
+        self.proposal = Some((change, Instant::now()));
+        true
+    }
+}
+
 impl Raft {
     pub(crate) fn open(start: StartOptions, storage: Storage) -> Result<Raft, String> {
         let to_message = |e: crate::Error| e.to_string();
@@ -134,6 +155,7 @@ impl Raft {
             last_response_at: BTreeMap::new(),
             in_flight: BTreeSet::new(),
             leaving: BTreeMap::new(),
+            proposal: None,
             refused_by: BTreeSet::new(),
             last_block_at: Instant::now(),
             persistent,
@@ -254,7 +276,7 @@ impl Raft {
             (state.persistent.term, state.persistent.voted) = (term, None);
             self.save(state);
         }
-        (state.role, state.leader) = (Role::Follower, leader);
+        (state.role, state.leader, state.proposal) = (Role::Follower, leader, None);
     }
 
     fn append(&self, state: &mut RaftState, change: Change) {
@@ -316,8 +338,8 @@ impl Raft {
         }
     }
 
-    /// Does the leader's periodic work: steps down if it has lost its majority, creates a block if
-    /// one is due, and sends entries to the other members.
+    /// Does the leader's periodic work: steps down if it has lost its majority, appends a block or
+    /// a proposal that is due, and sends entries to the other members.
     fn leader_tick(self: &Arc<Self>, state: &mut RaftState) {
         let voters = state.replicated.voters();
         let is_reachable = |id: &&u16| {
@@ -340,6 +362,11 @@ impl Raft {
             let time = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |t| t.as_secs());
             state.last_block_at = Instant::now();
             self.append(state, Change::Block { transactions, time });
+        }
+        if let Some((change, _)) =
+            state.proposal.take_if(|(_, since)| since.elapsed() >= PROPOSAL_DELAY)
+        {
+            self.append(state, change);
         }
         state.leaving.retain(|_, (_, since)| since.elapsed() < Duration::from_secs(3));
         let members = state.replicated.members.iter().map(|(id, m)| (*id, m.enode.clone()));
@@ -411,62 +438,20 @@ impl Raft {
         });
     }
 
-    /// Commits a membership change through the leader and returns the affected member's ID.
-    pub(crate) fn propose(&self, change: Change) -> Result<u16, String> {
-        let leader = {
-            let state = self.lock_state();
-            let id = state.leader.ok_or("no leader is currently elected")?;
-            if id == self.id {
-                None
-            } else {
-                state.replicated.members.get(&id).map(|m| m.enode.clone())
-            }
-        };
-        let Some(enode) = leader else { return self.commit_as_leader(change) };
-        let response = wire::send_request(&enode, &Message::Propose { change })
-            .ok_or("the leader does not answer")?;
-        response.refused.map_or(Ok(response.raft_id), Err)
-    }
-
-    fn commit_as_leader(&self, change: Change) -> Result<u16, String> {
-        let (index, term, id) = {
-            let mut state = self.lock_state();
-            let uncommitted = &state.log[state.persistent.commit..];
-            if state.role != Role::Leader
-                || uncommitted.iter().any(|e| !matches!(e.change, Change::Block { .. }))
-            {
-                return Err("another change is under way: try again".into());
-            }
-            let change = state.replicated.validate(change)?;
-            let (Change::Add { raft_id, .. }
-            | Change::Promote { raft_id }
-            | Change::Remove { raft_id }) = change
-            else {
-                return Err("this is not a membership change".into());
-            };
-            self.append(&mut state, change);
-            (state.log.len(), state.persistent.term, raft_id)
-        };
-        let deadline = Instant::now() + COMMIT_TIMEOUT;
-        while Instant::now() < deadline {
-            let state = self.lock_state();
-            if state.persistent.commit >= index && state.log[index - 1].term == term {
-                return Ok(id);
-            }
-            drop(state);
-            thread::sleep(TICK);
+    /// Sends a membership change to the leader, without waiting for the outcome.
+    pub(crate) fn propose(&self, change: Change) {
+        let mut state = self.lock_state();
+        let leader = state.leader.filter(|id| *id != self.id);
+        if let Some(member) = leader.and_then(|id| state.replicated.members.get(&id)) {
+            let enode = member.enode.clone();
+            thread::spawn(move || wire::send_request(&enode, &Message::Propose { change }));
+        } else {
+            state.accept_proposal(change);
         }
-        Err("no majority confirmed it in time; it may still happen".into())
     }
 
     /// Handles a message from another member.
     pub(crate) fn handle_message(&self, message: Message) -> Response {
-        if let Message::Propose { change } = message {
-            return match self.commit_as_leader(change) {
-                Ok(raft_id) => Response { agrees: true, raft_id, ..Response::default() },
-                Err(why) => Response { refused: Some(why), ..Response::default() },
-            };
-        }
         let mut state = self.lock_state();
         let result = match message {
             Message::Vote { cluster, term, from, last, last_term } => self
@@ -494,11 +479,11 @@ impl Raft {
                 state.pending_transactions.extend(transactions);
                 Ok(true)
             }
-            Message::Propose { .. } => Ok(false),
+            Message::Propose { change } => Ok(state.accept_proposal(change)),
         };
         let (agrees, refused) =
             result.map_or_else(|why| (false, Some(why)), |agrees| (agrees, None));
-        Response { term: state.persistent.term, agrees, refused, has: state.log.len(), raft_id: 0 }
+        Response { term: state.persistent.term, agrees, refused, has: state.log.len() }
     }
 
     /// Checks that the sender belongs to the same cluster and has not been removed.

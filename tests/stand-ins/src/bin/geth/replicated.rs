@@ -17,7 +17,6 @@ pub(crate) enum Change {
         transactions: Vec<String>,
         time: u64,
     },
-    /// A `raft_id` of 0 asks the leader to assign the next ID.
     Add {
         raft_id: u16,
         enode: String,
@@ -75,40 +74,21 @@ impl ReplicatedState {
         Ok(ReplicatedState { members, removed: BTreeSet::new(), blocks: vec![first] })
     }
 
-    /// Validates a change against the current state and assigns an ID to an `Add`.
-    pub(crate) fn validate(&self, change: Change) -> Result<Change, String> {
-        match change {
-            Change::Add { enode, learner, .. } => {
-                let new: Enode = enode.parse()?;
-                for (id, member) in &self.members {
-                    if member.enode.id == new.id {
-                        return Err(format!(
-                            "node with this enode has already been added to the cluster: {id}"
-                        ));
-                    }
-                    if member.enode.host == new.host
-                        && (member.enode.raft_port == new.raft_port
-                            || member.enode.port == new.port)
-                    {
-                        return Err(format!("the address of {id} is the same: remove it first"));
-                    }
-                }
-                let highest = self.members.keys().chain(&self.removed).max().copied().unwrap_or(0);
-                Ok(Change::Add { raft_id: highest + 1, enode, learner })
+    /// Returns the ID for a new member. It is not reserved, so concurrent callers get the same one.
+    pub(crate) fn next_id(&self, new: &Enode) -> Result<u16, String> {
+        for (id, member) in &self.members {
+            if member.enode.id == new.id {
+                return Err(format!(
+                    "node with this enode has already been added to the cluster: {id}"
+                ));
             }
-            Change::Promote { raft_id }
-                if !self.members.get(&raft_id).is_some_and(|m| m.learner) =>
+            if member.enode.host == new.host
+                && (member.enode.raft_port == new.raft_port || member.enode.port == new.port)
             {
-                Err(format!("{raft_id} is not a learner in the cluster"))
+                return Err(format!("the address of {id} is the same: remove it first"));
             }
-            Change::Remove { raft_id } if !self.members.contains_key(&raft_id) => {
-                Err(format!("{raft_id} is not in the cluster"))
-            }
-            Change::Remove { raft_id } if self.voters() == [raft_id] => {
-                Err(format!("{raft_id} is the last voter"))
-            }
-            change => Ok(change),
         }
+        Ok(self.members.keys().chain(&self.removed).max().copied().unwrap_or(0) + 1)
     }
 
     /// Applies a committed entry.
@@ -126,8 +106,10 @@ impl ReplicatedState {
                 });
             }
             Change::Add { raft_id, enode, learner } => {
-                if let Ok(enode) = enode.parse() {
-                    self.members.insert(*raft_id, Member { enode, learner: *learner });
+                if let Ok(enode) = enode.parse()
+                    && !self.removed.contains(raft_id)
+                {
+                    self.members.entry(*raft_id).or_insert(Member { enode, learner: *learner });
                 }
             }
             Change::Promote { raft_id } => {
@@ -180,20 +162,16 @@ mod tests {
         )
     }
 
-    fn add(n: u8) -> Change {
-        Change::Add { raft_id: 0, enode: enode(n), learner: true }
+    fn add(raft_id: u16, n: u8) -> Change {
+        Change::Add { raft_id, enode: enode(n), learner: true }
     }
 
     #[test]
     fn ids_are_never_reused() {
         let mut agreed = ReplicatedState::new(&[enode(1), enode(2)], "0x0").unwrap();
         for (n, expected) in [(3, 3), (4, 4), (3, 5)] {
-            let change = agreed.validate(add(n)).unwrap();
-            assert!(
-                matches!(&change, Change::Add { raft_id, .. } if *raft_id == expected),
-                "{change:?}"
-            );
-            agreed.apply(&change);
+            assert_eq!(agreed.next_id(&enode(n).parse().unwrap()), Ok(expected));
+            agreed.apply(&add(expected, n));
             assert_eq!(agreed.voters(), [1, 2]);
             agreed.apply(&Change::Remove { raft_id: expected });
         }
@@ -201,18 +179,27 @@ mod tests {
     }
 
     #[test]
-    fn invalid_operations_are_refused() {
+    fn an_addition_with_a_used_id_is_ignored() {
+        let mut agreed = ReplicatedState::new(&[enode(1), enode(2)], "0x0").unwrap();
+        agreed.apply(&Change::Remove { raft_id: 2 });
+        let before = agreed.clone();
+        agreed.apply(&add(1, 3));
+        agreed.apply(&add(2, 3));
+        assert_eq!(agreed, before);
+    }
+
+    #[test]
+    fn a_known_key_or_address_gets_no_id() {
         let agreed = ReplicatedState::new(&[enode(1)], "0x0").unwrap();
-        let output = |change| agreed.validate(change).unwrap_err();
-        assert_eq!(output(add(1)), "node with this enode has already been added to the cluster: 1");
-        let there = enode(2).replace("10.0.0.2", "10.0.0.1");
+        let error = |enode: String| agreed.next_id(&enode.parse().unwrap()).unwrap_err();
         assert_eq!(
-            output(Change::Add { raft_id: 0, enode: there, learner: false }),
+            error(enode(1)),
+            "node with this enode has already been added to the cluster: 1"
+        );
+        assert_eq!(
+            error(enode(2).replace("10.0.0.2", "10.0.0.1")),
             "the address of 1 is the same: remove it first"
         );
-        assert_eq!(output(Change::Promote { raft_id: 1 }), "1 is not a learner in the cluster");
-        assert_eq!(output(Change::Remove { raft_id: 7 }), "7 is not in the cluster");
-        assert_eq!(output(Change::Remove { raft_id: 1 }), "1 is the last voter");
     }
 
     #[test]

@@ -56,15 +56,19 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
                 .ok_or_else(|| "no leader is currently elected".into())
         }
         "raft_addPeer" | "raft_addLearner" => {
-            let learner = method == "raft_addLearner";
-            change_membership(node, Change::Add { raft_id: 0, enode: text()?.to_owned(), learner })
-                .map(Value::from)
+            let (enode, learner) = (text()?.to_owned(), method == "raft_addLearner");
+            let raft_id = replicated().next_id(&enode.parse()?)?;
+            propose(node, Change::Add { raft_id, enode, learner }).map(|()| raft_id.into())
         }
         "raft_promoteToPeer" => {
-            change_membership(node, Change::Promote { raft_id: raft_id()? }).map(|_| true.into())
+            let raft_id = raft_id()?;
+            if role(node, raft_id) != "learner" {
+                return Err(format!("{raft_id} is not a learner in the cluster"));
+            }
+            propose(node, Change::Promote { raft_id }).map(|()| true.into())
         }
         "raft_removePeer" => {
-            change_membership(node, Change::Remove { raft_id: raft_id()? }).map(|_| Value::Null)
+            propose(node, Change::Remove { raft_id: raft_id()? }).map(|()| Value::Null)
         }
         "admin_nodeInfo" => {
             Ok(json!({"id": node.enode.id, "enode": node.enode.to_string(), "ip": node.enode.host,
@@ -101,11 +105,12 @@ fn call(node: &Node, method: &str, params: &Value) -> Result<Value, String> {
     }
 }
 
-fn change_membership(node: &Node, change: Change) -> Result<u16, String> {
+fn propose(node: &Node, change: Change) -> Result<(), String> {
     if role(node, node.raft.id) == "learner" {
         return Err("a learner cannot change the membership".into());
     }
-    node.raft.propose(change)
+    node.raft.propose(change);
+    Ok(())
 }
 
 /// Returns `minter`, `verifier` or `learner`, or an empty string while there is no leader.
@@ -125,6 +130,9 @@ fn role(node: &Node, id: u16) -> &'static str {
 
 fn cluster(node: &Node) -> Value {
     let members = node.raft.lock_state().replicated.members.clone();
+    if !node.is_release_2_2_5 && !members.contains_key(&node.raft.id) {
+        return json!([]);
+    }
     let connected = node.links.connected();
     let describe = |(id, member): (&u16, &crate::replicated::Member)| {
         let enode = &member.enode;

@@ -13,7 +13,6 @@ use std::time::Duration;
 
 const MAX_MESSAGE_BYTES: u64 = 64 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
-/// Long enough for a proposal to be committed.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Identifies a cluster.
@@ -58,12 +57,10 @@ pub(crate) struct Response {
     pub(crate) term: u64,
     /// True if the vote was granted, or the entries, proposal or transactions were accepted.
     pub(crate) agrees: bool,
-    /// Why the sender or its proposed change was rejected.
+    /// Why the sender was rejected.
     pub(crate) refused: Option<String>,
     /// The length of the responder's log.
     pub(crate) has: usize,
-    /// The member affected by a change.
-    pub(crate) raft_id: u16,
 }
 
 /// Sends a message to a member. Returns `None` if it does not respond in time.

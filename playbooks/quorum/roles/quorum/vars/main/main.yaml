@@ -1,6 +1,19 @@
 quorum_data: "{{ quorum_home }}/data"
-quorum_rpc: http://127.0.0.1:{{ quorum_rpc_port }}
-quorum_ports: "{{ [quorum_p2p_port, quorum_raft_port] + ([] if quorum_rpc_address == '127.0.0.1' else [quorum_rpc_port]) }}"
+# The addresses that mean "all interfaces", and those that only the host itself can reach.
+quorum_wildcards: [0.0.0.0, "::"]
+quorum_loopbacks: [127.0.0.1, localhost]
+quorum_rpc: http://{{ '127.0.0.1' if quorum_rpc_address in quorum_wildcards else quorum_rpc_address }}:{{ quorum_rpc_port }}
+quorum_running_rpc: >-
+  {%- set found = quorum_process.stdout | default('') | regex_findall(' --rpcaddr ([^ ]+) --rpcport ([0-9]+) ') -%}
+  {{ 'http://' ~ ('127.0.0.1' if found[0][0] in quorum_wildcards else found[0][0]) ~ ':' ~ found[0][1] if found else quorum_rpc }}
+# The address for load balancers and the catalog.
+quorum_client_address: "{{ quorum_address if quorum_rpc_address in quorum_wildcards + quorum_loopbacks else quorum_rpc_address }}"
+quorum_ports: "{{ [quorum_p2p_port, quorum_raft_port] + ([] if quorum_rpc_address in quorum_loopbacks else [quorum_rpc_port]) }}"
+# Each option as one word for systemd, which would otherwise split it and expand `%` and `$`.
+quorum_quoted_options: >-
+  {%- for option in (quorum_options.split() if quorum_options is string else quorum_options) -%}
+  {{ ' ' ~ option | string | to_json(ensure_ascii=false) | replace('%', '%%') | replace('$', '$$') }}
+  {%- endfor -%}
 # The current and future nodes.
 quorum_nodes: >-
   {%- set nodes = [] -%}
@@ -9,8 +22,6 @@ quorum_nodes: >-
   {%- endfor -%}
   {{ nodes }}
 quorum_in_run: "{{ quorum_nodes | select('in', ansible_play_hosts) | list }}"
-# Hosts that this run does not remove. `-e quorum_state=absent` also applies to hosts that are not in the run, but does not remove them.
-quorum_remaining: "{{ groups['quorum'] | select('in', quorum_nodes + quorum_missing) | list }}"
 # Of the hosts that are not in this run: those that have been members, and those that could not be inspected.
 quorum_missing_members: >-
   {{ quorum_missing_started.results | selectattr('stat', 'defined') | selectattr('stat.exists') | map(attribute='item') | list }}
@@ -22,8 +33,10 @@ quorum_inventory: >-
   {%- set node = hostvars[host] -%}
   {%- set address = node.quorum_address | default(node.private_ip) | default(node.ansible_host) | default(host) -%}
   {%- set port = node.quorum_rpc_port | default(22000) -%}
-  {%- set _ = nodes.update({host: {'home': node.quorum_home | default('/var/lib/quorum'), 'rpc': 'http://127.0.0.1:' ~ port,
-                                   'endpoint': address ~ ':' ~ port}}) -%}
+  {%- set listens = node.quorum_rpc_address | default('127.0.0.1') -%}
+  {%- set _ = nodes.update({host: {'home': node.quorum_home | default('/var/lib/quorum'), 'address': address,
+                                   'rpc': 'http://' ~ ('127.0.0.1' if listens in quorum_wildcards else listens) ~ ':' ~ port,
+                                   'endpoint': (address if listens in quorum_wildcards + quorum_loopbacks else listens) ~ ':' ~ port}}) -%}
   {%- endfor -%}
   {{ nodes }}
 # The nodes that were members before this run, and those of them that respond.
@@ -39,21 +52,14 @@ quorum_living: >-
   {{ living.append(host) }}
   {%- endfor -%}
   {{ living }}
-quorum_gateway: "{{ (quorum_living | select('in', quorum_remaining) | list + quorum_living) | reject('equalto', inventory_hostname) | first }}"
-quorum_cluster: "{{ hostvars[quorum_gateway].quorum_members.json.result }}"
-# The members at this node's address. Before 2.4, `hostname` was called `ip`.
-quorum_at_own_address: >-
-  {%- set found = [] -%}
-  {%- for member in quorum_cluster if member.hostname | default(member.ip) == quorum_address and member.raftPort == quorum_raft_port -%}
-  {%- set _ = found.append(member) -%}
-  {%- endfor -%}
-  {{ found }}
+quorum_own_members: "{{ quorum_roster | selectattr('host', 'equalto', inventory_hostname) | list }}"
+quorum_own_key: "{{ quorum_id.content | b64decode | trim }}"
 quorum_is_new: "{{ not quorum_started.stat.exists }}"
 quorum_joins: "{{ quorum_is_new and quorum_old | length > 0 }}"
 # Whether the node must sync as a learner before it votes. This includes a node whose join was interrupted.
 quorum_learns: >-
-  {{ quorum_learner_first if quorum_joins else
-     quorum_members.json.result | default([]) | selectattr('raftId', 'equalto', quorum_own_id) | map(attribute='role', default='') | list == ['learner'] }}
+  {{ quorum_learner_first | bool if quorum_joins else
+     quorum_cluster | selectattr('raftId', 'equalto', quorum_own_id) | map(attribute='role', default='') | list == ['learner'] }}
 quorum_own_id: "{{ quorum_raft_id.content | default('') | b64decode | trim | int }}"
 # The version that most nodes have is treated as the cluster's original.
 quorum_kept_genesis: "{{ quorum_most.genesis }}"

@@ -1,0 +1,42 @@
+- name: Read the assigned Raft ID
+  slurp:
+    path: "{{ quorum_home }}/raft-id"
+  register: quorum_raft_id
+  when: quorum_joins or quorum_joined.stat.exists
+
+# A node that is not in service has nothing to lose, and may need the restart to recover.
+- name: Run the node
+  import_tasks: unit.yaml
+  vars:
+    quorum_restart_now: "{{ quorum_serving.json.result is not defined }}"
+
+- name: Record where a node that has just started answers
+  set_fact:
+    quorum_url: "{{ quorum_rpc }}"
+  when: quorum_serving.json.result is not defined
+
+- name: Register in the catalog
+  include_tasks: register.yaml
+  when: quorum_catalog | length > 0
+
+- name: Wait until the node reports a leader
+  uri:
+    url: "{{ quorum_url }}"
+    method: POST
+    body_format: json
+    body: {jsonrpc: "2.0", id: 1, method: raft_leader, params: []}
+  register: quorum_leader
+  until: quorum_leader.json.result is defined
+  retries: "{{ quorum_timeout }}"
+  delay: 1
+  changed_when: false
+
+- name: Mark the join as finished
+  file:
+    path: "{{ quorum_home }}/joining"
+    state: absent
+  when: quorum_joins or quorum_node.is_joining
+
+- name: Promote a learner to a voter
+  include_tasks: promote.yaml
+  when: quorum_learns
