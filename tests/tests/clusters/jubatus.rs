@@ -4,7 +4,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
-use serde_json::Value;
+use serde_json::{Value, json};
+use stand_ins::release::copy_as;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use tests::checkout::Checkout;
@@ -80,8 +81,13 @@ impl Cluster {
 
     /// Queries the cluster through a host's proxy.
     fn query_proxy(&self, index: usize) -> Value {
+        self.train(index, "")
+    }
+
+    /// Adds words to the model through a host's proxy, and returns one server's response.
+    fn train(&self, index: usize, words: &str) -> Value {
         let line = format!(
-            "bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo >&3; timeout 5 cat <&3'",
+            "bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo {words} >&3; timeout 5 cat <&3'",
             self.hosts.address(index)
         );
         serde_json::from_str(&self.hosts.sh(index, &line)).unwrap()
@@ -105,6 +111,30 @@ impl Cluster {
             "{:?} respond, expected {wanted:?}",
             self.responding_servers(index, wanted.len())
         );
+    }
+
+    /// Asserts that each of the `count` servers has a model with only this word.
+    #[track_caller]
+    fn expect_model(&self, count: usize, word: &str) {
+        for _ in 0..count {
+            assert_eq!(self.query_proxy(0)["model"], json!([word]));
+        }
+    }
+
+    /// Replaces the server program, and returns a command that counts the processes that run it.
+    fn upgrade_servers(&self) -> &'static str {
+        copy_as("new", &binary_path("jubatus"), &self.programs().join("jubaclassifier")).unwrap();
+        "for id in $(pgrep -x jubaclassifier); do tail -n 1 /proc/$id/exe; done | grep -c 'release new'"
+    }
+
+    /// Saves a plan and applies it, then asserts that a plan has nothing left to do.
+    #[track_caller]
+    fn converge_as_planned(&self) {
+        self.plan(&["--out", "plan.json"], 2);
+        Program::engine(["apply", "plan.json"], &self.checkout.home(), &self.checkout.root())
+            .run()
+            .expect_exit(0);
+        self.plan(&[], 0);
     }
 
     fn nodes(&self, count: usize) -> Vec<String> {
@@ -234,9 +264,12 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     assert!(!cluster.nodes(3).iter().any(|node| status.err.contains(node)), "{}", status.err);
     cluster.converge(&[]);
 
-    // A new host joins both the ensemble and the cluster.
+    // A new host joins both the ensemble and the cluster. Every process restarts, and the model
+    // survives.
+    cluster.train(0, "kept");
     cluster.write_inventory(4, "");
-    cluster.converge(&[]);
+    cluster.converge_as_planned();
+    cluster.expect_model(4, "kept");
     cluster.check();
     cluster.expect_responding(3, &cluster.nodes(4));
 
@@ -257,6 +290,26 @@ fn one_machine_runs_three_servers() {
         .map(|port| format!("{}_{port}", cluster.hosts.address(0)))
         .collect();
     cluster.expect_responding(0, &nodes);
+
+    cluster.train(0, "kept");
+    let count_upgraded = cluster.upgrade_servers();
+    cluster.converge_as_planned();
+    assert_eq!(cluster.hosts.sh(0, count_upgraded), "3\n");
+    cluster.expect_model(3, "kept");
+
+    // A program that does not start takes down only one server, even if it is applied again.
+    std::fs::copy("/bin/false", cluster.programs().join("jubaclassifier")).unwrap();
+    let short_timeout = ["-e", "jubatus_timeout=3"];
+    for _ in 0..2 {
+        cluster
+            .engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], &short_timeout)
+            .expect_exit(3);
+        assert_eq!(cluster.hosts.sh(0, count_upgraded), "2\n");
+    }
+    cluster.upgrade_servers();
+    cluster.converge(&[]);
+    cluster.expect_model(3, "kept");
+
     cluster.converge(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);
 }
@@ -279,10 +332,26 @@ fn jubactl_starts_servers_on_a_host_with_two_addresses() {
     cluster.converge(&[]);
     cluster.check();
     assert_eq!(servers().trim(), "2");
+    cluster.upgrade_servers();
+    let refused = cluster.plan(&[], 3);
+    assert!(refused.err.contains("only copy of the model"), "{}", refused.err);
     cluster.converge(&["-e", "jubatus_state=stopped"]);
     assert_eq!(servers().trim(), "0");
     cluster.converge(&[]);
     assert_eq!(servers().trim(), "2");
     cluster.converge(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_model_survives_an_upgrade_of_supervised_servers() {
+    let cluster = Cluster::new(2);
+    cluster.write_inventory(2, "    jubatus_launcher: jubactl\n");
+    cluster.converge(&[]);
+    cluster.train(0, "kept");
+    let count_upgraded = cluster.upgrade_servers();
+    cluster.converge_as_planned();
+    (0..2).for_each(|index| assert_eq!(cluster.hosts.sh(index, count_upgraded), "1\n"));
+    cluster.expect_model(2, "kept");
 }

@@ -12,7 +12,7 @@
   firewall:
     ports: "{{ jubatus_all_ports }}"
     state: closed
-  when: jubatus_firewall
+  when: jubatus_firewall | bool
 
 - name: Remove the cluster from ZooKeeper if no host remains
   znode:

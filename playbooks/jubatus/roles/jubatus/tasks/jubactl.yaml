@@ -31,9 +31,6 @@
     jubatus_just_ended: >-
       {{ jubatus_members | map(attribute='jubatus_supervisor') | select('changed') | list | length > 0
          or jubatus_members | map(attribute='jubatus_removed_units') | select('changed') | list | length > 0 }}
-    jubatus_jubactl: >-
-      {{ jubatus_path }}/jubactl --zookeeper {{ jubatus_zookeeper }} --server {{ jubatus_server }} --type {{ jubatus_type }}
-      --name {{ jubatus_name }}
   environment: "{{ jubatus_environment }}"
   block:
     # A supervisor cannot stop only some of its servers. jubactl exits with 0 even if a supervisor fails.
@@ -44,9 +41,7 @@
       when: jubatus_running_count > jubatus_server_count
 
     - name: Start the servers
-      command: >-
-        {{ jubatus_jubactl }} --cmd start --num {{ jubatus_server_count }} --datadir {{ jubatus_home }}
-        {{- ' --listen_if ' ~ jubatus_interface if jubatus_interface else '' }}
+      command: "{{ jubatus_jubactl_start }}"
       register: jubatus_started
       failed_when: jubatus_started.rc != 0 or 'failed.' in jubatus_started.stdout
       when: jubatus_server_count > 0 and (jubatus_running_count != jubatus_server_count or jubatus_just_ended)

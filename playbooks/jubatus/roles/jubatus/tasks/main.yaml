@@ -16,6 +16,19 @@
     quiet: true
   when: jubatus_state != 'absent'
 
+# jubactl would start servers on a supervisor that is leaving.
 - name: Make the node {{ jubatus_state }}
-  include_tasks:
-    file: "{{ 'absent' if jubatus_state == 'absent' else 'present' }}.yaml"
+  include_tasks: absent.yaml
+  when: jubatus_state == 'absent' and jubatus_uses_jubactl
+
+- name: Make the node {{ jubatus_state }}
+  include_tasks: present.yaml
+  when: jubatus_state != 'absent'
+
+- name: Make the node {{ jubatus_state }}
+  include_tasks: absent.yaml
+  when: jubatus_state == 'absent' and not jubatus_uses_jubactl
+
+- name: Wait until all processes have registered
+  include_tasks: registered.yaml
+  when: jubatus_state != 'absent'

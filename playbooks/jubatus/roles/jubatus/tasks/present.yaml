@@ -42,48 +42,28 @@
 - name: Open the ports
   firewall:
     ports: "{{ jubatus_all_ports }}"
-  when: jubatus_firewall
+  when: jubatus_firewall | bool
 
-- name: Run the supervisor under systemd
-  systemd_unit:
-    name: jubavisor
-    # The description names the launcher, so that switching to systemd restarts the supervisor, which ends its servers.
-    unit: "{{ jubatus_unit | combine({'Description': 'Jubatus supervisor, servers started by ' ~ jubatus_launcher}) }}"
-    service:
-      User: "{{ jubatus_user }}"
-      # The supervisor searches PATH for the servers.
-      Environment: "{{ ['PATH=' ~ jubatus_path ~ ':/usr/bin:/bin'] + jubatus_variables }}"
-      ExecStart: "{{ jubatus_path }}/jubavisor --zookeeper {{ jubatus_zookeeper }} --rpc-port {{ jubatus_visor_port }}"
-      Restart: always
-      RestartSec: 1
-    install:
-      WantedBy: multi-user.target
-    watch: "{{ [jubatus_home ~ '/' ~ jubatus_type ~ '-' ~ jubatus_name ~ '.json', jubatus_path ~ '/' ~ jubatus_server] if jubatus_uses_jubactl else [] }}"
-  register: jubatus_supervisor
+# Restarting a supervisor ends the servers that it runs.
+- name: Run the supervisor
+  import_tasks: supervisor_unit.yaml
+  vars:
+    jubatus_restart_now: "{{ not jubatus_uses_jubactl or jubatus_state == 'stopped' }}"
 
-- name: Run the cluster's servers under systemd
-  systemd_unit:
-    name: "{{ jubatus_server }}-{{ jubatus_name }}-{{ item }}"
-    unit: "{{ jubatus_unit }}"
-    service:
-      User: "{{ jubatus_user }}"
-      Environment: "{{ jubatus_variables }}"
-      ExecStart: >-
-        {{ jubatus_path }}/{{ jubatus_server }} {{ jubatus_common }} --name {{ jubatus_name }} --rpc-port {{ item }} --datadir {{ jubatus_home }}
-      Restart: always
-      RestartSec: 1
-    install:
-      WantedBy: multi-user.target
-    state: "{{ jubatus_state }}"
-    enabled: "{{ jubatus_state == 'started' }}"
-    watch:
-      - "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
-  loop: "{{ jubatus_ports }}"
+- name: Start the servers that are not running
+  import_tasks: server_units.yaml
+  vars:
+    jubatus_unit_ports: "{{ jubatus_ports }}"
+    jubatus_restart_now: false
   when: not jubatus_uses_jubactl
 
 - name: Run the cluster's servers with jubactl
   include_tasks: jubactl.yaml
   when: jubatus_uses_jubactl
+
+- name: Restart outdated servers one at a time
+  include_tasks: restart.yaml
+  when: jubatus_state == 'started'
 
 - name: Run the proxy under systemd
   systemd_unit:
@@ -98,5 +78,7 @@
     install:
       WantedBy: multi-user.target
 
-- name: Wait until all processes have registered
-  include_tasks: registered.yaml
+# The hosts that are removed next may have the only other copies of the model.
+- name: Wait until the servers have the model
+  import_tasks: active.yaml
+  any_errors_fatal: true

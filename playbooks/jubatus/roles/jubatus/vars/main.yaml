@@ -17,6 +17,24 @@ jubatus_is_partial_run: "{{ groups['jubatus'] | difference(ansible_play_hosts) |
 jubatus_checked_pattern: >-
   {{ '(' ~ jubatus_members | map(attribute='jubatus_seat') | map('regex_escape') | join('|') ~ ')_'
      if jubatus_is_partial_run else '.' }}
+jubatus_jubactl: >-
+  {{ jubatus_path }}/jubactl --zookeeper {{ jubatus_zookeeper }} --server {{ jubatus_server }} --type {{ jubatus_type }}
+  --name {{ jubatus_name }}
+jubatus_jubactl_start: >-
+  {{ jubatus_jubactl }} --cmd start --num {{ jubatus_server_count }} --datadir {{ jubatus_home }}
+  {{- ' --listen_if ' ~ jubatus_interface if jubatus_interface else '' }}
+jubatus_active: "{{ jubatus_actives.children | default([]) }}"
+# The processes that are restarted one after the other: servers, or supervisors with all their servers.
+jubatus_turns: >-
+  {%- set turns = [] -%}
+  {%- for member in jubatus_members -%}
+  {%- for port in member.jubatus_restartable_ports -%}
+  {%- set _ = turns.append({'host': member.inventory_hostname, 'port': port}) -%}
+  {%- endfor -%}
+  {%- endfor -%}
+  {{ turns }}
+# Whether a server may keep running while another restarts. With systemd, hosts that leave are removed after the restarts.
+jubatus_has_other_copy: "{{ jubatus_turns | length > 1 or not jubatus_uses_jubactl and groups['jubatus'] | length > 1 }}"
 jubatus_unit:
   Description: Jubatus {{ jubatus_name }}
   Wants: network-online.target

@@ -7,7 +7,7 @@
   firewall:
     ports: "{{ zookeeper_ports }}"
     state: closed
-  when: zookeeper_firewall
+  when: zookeeper_firewall | bool
 
 - name: Remove the package and its settings
   package:

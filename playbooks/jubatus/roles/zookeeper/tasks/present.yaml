@@ -14,6 +14,12 @@
   any_errors_fatal: true
   when: zookeeper_missing | length > 0
 
+- name: Check whether the server is in service
+  uri:
+    url: "{{ zookeeper_admin }}"
+  register: zookeeper_before
+  failed_when: false
+
 - name: Install ZooKeeper
   package:
     name: "{{ zookeeper_package }}"
@@ -47,29 +53,30 @@
 - name: Open the server's ports
   firewall:
     ports: "{{ zookeeper_ports }}"
-  when: zookeeper_firewall
+  when: zookeeper_firewall | bool
 
-- name: Run the server under systemd, restarting one host at a time
-  systemd_unit:
-    name: zookeeper
-    unit:
-      Description: ZooKeeper server
-      Wants: network-online.target
-      After: network-online.target
-    service:
-      User: zookeeper
-      ExecStart: >-
-        /usr/bin/java -Xmx{{ zookeeper_heap }} -cp /etc/zookeeper/conf:{{ zookeeper_system.jars }}
-        org.apache.zookeeper.server.quorum.QuorumPeerMain /etc/zookeeper/conf/zoo.cfg
-      Restart: always
-      RestartSec: 2
-      SuccessExitStatus: 143
-    install:
-      WantedBy: multi-user.target
-    watch:
-      - /etc/zookeeper/conf/zoo.cfg
-      - "{{ zookeeper_data }}/myid"
-  throttle: 1
+# A server that is not in service has nothing to lose, and may need the restart to recover.
+- name: Run the server
+  import_tasks: unit.yaml
+  vars:
+    zookeeper_restart_now: "{{ zookeeper_mode_before not in ['leader', 'follower'] }}"
+
+- name: Check whether the server needs a restart
+  import_tasks: unit.yaml
+  vars:
+    zookeeper_restart_now: true
+  check_mode: true
+
+- name: Decide whether to restart the server
+  set_fact:
+    zookeeper_outdated: "{{ zookeeper_unit is changed }}"
+
+# Jubatus servers exit, and so lose their model, if the ensemble has no leader for several seconds.
+- name: Restart outdated servers one at a time
+  include_tasks: restart.yaml
+  loop: "{{ ansible_play_hosts }}"
+  loop_control:
+    loop_var: zookeeper_turn
 
 - name: Wait until the ensemble has a leader
   include_tasks: elected.yaml

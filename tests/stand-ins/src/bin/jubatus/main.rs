@@ -4,15 +4,18 @@
 //! They use ZooKeeper as Jubatus does: a server reads its configuration from
 //! `/jubatus/config/TYPE/NAME` and registers in `/jubatus/actors/TYPE/NAME/nodes`, and supervisors
 //! and proxies register under their own paths, all with ephemeral nodes. The client protocol is not
-//! Jubatus's: a server returns its identity as JSON, and a proxy reads a cluster name and forwards
-//! the response of one of that cluster's servers. They do no machine learning.
+//! Jubatus's: a server reads a line of words to add to its [`model`], and returns its identity and
+//! model as JSON. A proxy reads a cluster name followed by such words, sends them to that cluster's
+//! active servers, and forwards one response. They do no machine learning.
 
+mod model;
 mod supervisor;
 mod zookeeper;
 
 use clap::Parser;
+use model::Model;
 use serde_json::{Value, json};
-use stand_ins::links::{dial, lock};
+use stand_ins::links::lock;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
@@ -124,38 +127,47 @@ fn configuration(
     serde_json::from_str(&text).map_err(|e| Error::Configuration(source, e))
 }
 
-/// Sends the program's identity to a client.
-fn send_identity(mut stream: TcpStream, identity: &Value) -> std::io::Result<()> {
-    stream.write_all(format!("{identity}\n").as_bytes())
+/// Returns the znode that lists the servers of a cluster that have the model.
+fn actives_path(server_type: &str, name: &str) -> String {
+    format!("/jubatus/actors/{server_type}/{name}/actives")
 }
 
-/// Forwards the response of one of the named cluster's servers, chosen round-robin.
+fn read_request(stream: &TcpStream) -> std::io::Result<String> {
+    stream.set_read_timeout(Some(Duration::from_secs(5)))?;
+    let mut line = String::new();
+    BufReader::new(stream).take(200).read_line(&mut line)?;
+    Ok(line.trim().to_owned())
+}
+
+/// Learns the words that a client sends, and responds with the server's identity and model.
+fn serve_request(mut stream: TcpStream, identity: &Value, model: &Model) -> std::io::Result<()> {
+    let words = read_request(&stream)?;
+    let mut model = lock(model);
+    model.extend(words.split_whitespace().map(str::to_owned));
+    let mut response = identity.clone();
+    response["model"] = json!(*model);
+    stream.write_all(format!("{response}\n").as_bytes())
+}
+
+/// Passes a request to the named cluster's servers, and forwards one response, chosen round-robin.
 fn proxy_request(
     mut stream: TcpStream,
-    kind: &Kind,
+    server_type: &str,
     session: &Mutex<Session>,
     next_server: &AtomicUsize,
 ) -> Result<(), Error> {
     let io = |e| Error::Io("the connection".into(), e);
-    stream.set_read_timeout(Some(Duration::from_secs(5))).map_err(io)?;
-    let mut name = String::new();
-    BufReader::new(stream.try_clone().map_err(io)?).take(200).read_line(&mut name).map_err(io)?;
-    let Kind::Proxy(kind) = kind else { return Ok(()) };
-    let nodes =
-        lock(session).children(&Kind::Server(kind.clone()).registration_path(name.trim()))?;
-    let count = nodes.len().max(1);
-    let from = next_server.fetch_add(1, Ordering::Relaxed);
-    let mut output = format!("{}\n", json!({"error": "no server is alive"}));
-    // A registered server may already be dead, so fall through to the next one.
-    for node in (0..nodes.len()).map(|i| &nodes[(from + i) % count]) {
-        let Ok(mut server) = dial(&node.replace('_', ":")) else { continue };
-        let mut response = String::new();
-        if server.read_to_string(&mut response).is_ok() {
-            output = response;
-            break;
-        }
+    let request = read_request(&stream).map_err(io)?;
+    let (name, words) = request.split_once(' ').unwrap_or((&request, ""));
+    let nodes = lock(session).children(&actives_path(server_type, name))?;
+    // A registered server may already be dead.
+    let mut responses: Vec<String> =
+        nodes.iter().filter_map(|node| model::exchange(node, words).ok()).collect();
+    if responses.is_empty() {
+        responses.push(format!("{}\n", json!({"error": "no server is alive"})));
     }
-    stream.write_all(output.as_bytes()).map_err(io)
+    let chosen = next_server.fetch_add(1, Ordering::Relaxed) % responses.len();
+    stream.write_all(responses[chosen].as_bytes()).map_err(io)
 }
 
 /// Returns the host's first IPv4 address that is not loopback, which Jubatus registers by default.
@@ -197,6 +209,10 @@ fn run(program: &str) -> Result<(), Error> {
     if let Some(session) = &mut session {
         session.register(&format!("{}/{node}", kind.registration_path(&options.name)))?;
     }
+    let model = Model::default();
+    if let (Kind::Server(server_type), Some(session)) = (&kind, &mut session) {
+        model::activate(&model, session, &actives_path(server_type, &options.name), &node)?;
+    }
     println!("{program} is {node}");
     let session = session.map(|session| Arc::new(Mutex::new(session)));
     let shared_session = session.clone();
@@ -205,11 +221,11 @@ fn run(program: &str) -> Result<(), Error> {
         for stream in listener.incoming().flatten() {
             // Only log errors, such as a client that disconnects early.
             let _ = match (&kind, &shared_session) {
-                (Kind::Proxy(_), Some(session)) => {
-                    proxy_request(stream, &kind, session, &next_server)
+                (Kind::Proxy(server_type), Some(session)) => {
+                    proxy_request(stream, server_type, session, &next_server)
                         .map_err(|e| eprintln!("{e}"))
                 }
-                _ => send_identity(stream, &identity).map_err(|e| eprintln!("{e}")),
+                _ => serve_request(stream, &identity, &model).map_err(|e| eprintln!("{e}")),
             };
         }
     });

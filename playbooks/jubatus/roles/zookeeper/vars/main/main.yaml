@@ -10,3 +10,4 @@ zookeeper_modes: >-
 zookeeper_system: "{{ {'Debian': zookeeper_debian, 'RedHat': zookeeper_redhat}[ansible_facts.os_family] }}"
 # Each archive is extracted into its own directory, so that a new version is installed next to the old one.
 zookeeper_unpacked: /opt/{{ zookeeper_archive | basename | regex_replace('\.tar\.gz$', '') }}
+zookeeper_mode_before: "{{ zookeeper_before.json.server_stats.server_state | default('none') }}"

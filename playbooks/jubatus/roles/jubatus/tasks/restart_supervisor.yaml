@@ -1,0 +1,46 @@
+- name: Restart one supervisor and its servers, or stop all hosts
+  any_errors_fatal: true
+  when: inventory_hostname == jubatus_turn.host and jubatus_turn.port in jubatus_outdated
+  vars:
+    jubatus_own_pattern: "({{ jubatus_supervisors | map('regex_replace', '_.*', '') | map('regex_escape') | join('|') }})_"
+  block:
+    - name: Wait until another host has the model
+      znode:
+        hosts: "{{ jubatus_zookeeper }}"
+        name: "{{ jubatus_actors }}/actives"
+        op: list
+      register: jubatus_actives
+      until: jubatus_active | reject('match', jubatus_own_pattern) | list | length > 0
+      retries: "{{ jubatus_timeout }}"
+      delay: 1
+      changed_when: false
+
+    - name: Apply the change
+      import_tasks: supervisor_unit.yaml
+      vars:
+        jubatus_restart_now: true
+
+    - name: Wait until the ended servers are no longer registered
+      znode:
+        hosts: "{{ jubatus_zookeeper }}"
+        name: "{{ jubatus_actors }}/actives"
+        op: list
+      register: jubatus_actives
+      until: jubatus_actives.children is defined and jubatus_active | select('match', jubatus_own_pattern) | list | length == 0
+      retries: "{{ jubatus_timeout }}"
+      delay: 1
+      changed_when: false
+
+    - name: Wait until the restarted supervisor listens
+      wait_for:
+        port: "{{ jubatus_visor_port }}"
+        timeout: "{{ jubatus_timeout }}"
+
+    - name: Start the supervisor's servers again
+      command: "{{ jubatus_jubactl_start }}"
+      environment: "{{ jubatus_environment }}"
+      register: jubatus_started
+      failed_when: jubatus_started.rc != 0 or 'failed.' in jubatus_started.stdout
+
+    - name: Wait until the servers have copied the model
+      import_tasks: active.yaml

@@ -1,0 +1,17 @@
+- name: Run the supervisor under systemd
+  systemd_unit:
+    name: jubavisor
+    # The description names the launcher, so that switching to systemd restarts the supervisor, which ends its servers.
+    unit: "{{ jubatus_unit | combine({'Description': 'Jubatus supervisor, servers started by ' ~ jubatus_launcher}) }}"
+    service:
+      User: "{{ jubatus_user }}"
+      # The supervisor searches PATH for the servers.
+      Environment: "{{ ['PATH=' ~ jubatus_path ~ ':/usr/bin:/bin'] + jubatus_variables }}"
+      ExecStart: "{{ jubatus_path }}/jubavisor --zookeeper {{ jubatus_zookeeper }} --rpc-port {{ jubatus_visor_port }}"
+      Restart: always
+      RestartSec: 1
+    install:
+      WantedBy: multi-user.target
+    watch: "{{ [jubatus_home ~ '/' ~ jubatus_type ~ '-' ~ jubatus_name ~ '.json', jubatus_path ~ '/' ~ jubatus_server] if jubatus_uses_jubactl else [] }}"
+    restart_on_change: "{{ jubatus_restart_now }}"
+  register: jubatus_supervisor
