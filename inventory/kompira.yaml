@@ -7,6 +7,9 @@ swarm:
     ansible_user: ubuntu
     # A long random string, encrypted by `engine vault encrypt-string -J -p -n cluster_secret`.
     # cluster_secret: !vault |
+    # For database clients outside the cluster: an unused address in the servers' network, and their interface on that network.
+    # pgpool_virtual_ip: 10.0.0.49
+    # pgpool_interface: eth0
     kompira_source: "{{ inventory_dir }}/../../ke2-docker"
 
     postgres_database: kompira

@@ -7,6 +7,9 @@ swarm:
     stack_image: registry.example.com/app:1
     # The source of the components' passwords: a long random string, encrypted by `engine vault encrypt-string -J -p -n cluster_secret`.
     # cluster_secret: !vault |
+    # For database clients outside the cluster: an unused address in the servers' network, and their interface on that network.
+    # pgpool_virtual_ip: 10.0.0.49
+    # pgpool_interface: eth0
   hosts:
     swarm-0:
       ansible_host: 203.0.113.40

@@ -67,7 +67,8 @@ impl Cluster {
         text += &format!(
             "    stack_nginx_image: app:1\n    stack_command: [sh, -c, \"trap exit TERM; httpd -f -p 8000 -h /www & wait\"]\n    \
              stack_http_port: 8080\n    stack_https_port: 8443\n    pgpool_virtual_ip: {}\n    pgpool_interface: host0\n    \
-             pgpool_health_period: 2\n    pgpool_health_retries: 1\n    pgpool_connections: 16\n{variables}",
+             pgpool_health_period: 2\n    pgpool_health_retries: 1\n    pgpool_connections: 16\n    \
+             postgres_port: 5433\n{variables}",
             self.virtual_ip()
         );
         text += &format!("{}  hosts:\n", self.hosts.connection_variables());
@@ -222,6 +223,9 @@ fn three_servers_become_a_cluster_that_survives_one() {
     cluster.plan(2, &[]);
     cluster.converge_and_check();
     cluster.expect_written(1, "one");
+    // Reads go to the primary, which accepts the clients of every Pgpool.
+    assert_eq!(cluster.query(1, "PGPOOL SHOW load_balance_mode"), "off");
+    assert_eq!(cluster.query(1, "SHOW max_connections"), "320");
     cluster.hosts.sh(1, "echo file >/mnt/shared/word");
     (0..3).for_each(|index| assert_eq!(cluster.page(index), "one\nfile\n\n"));
     let keys = "sha256sum /mnt/shared/var/secret_key /mnt/shared/ssl/server.key /mnt/shared/ssl/server.crt";
@@ -360,7 +364,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
                     dpkg-query -W -f '${Package} ${db:Status-Status}\\n' docker.io glusterfs-server postgresql-15 pgpool2 2>/dev/null | grep ' installed' || true";
         assert_eq!(cluster.hosts.sh(index, list_leftovers), "");
         assert!(
-            !cluster.hosts.sh(index, "nft list table inet filter").contains("5432"),
+            !cluster.hosts.sh(index, "nft list table inet filter").contains("5433"),
             "a port stayed open"
         );
     }
@@ -388,6 +392,13 @@ fn hosts_without_anything_installed_are_planned() {
         "swarm-1",
         "swarm-0 is not in the swarm yet",
     );
+
+    // The connection limits fit together, whichever of them the user sets.
+    let limit = r#"{"postgres_settings": {"max_connections": 200}}"#;
+    let plan = cluster.plan(2, &["-e", "pgpool_connections=200"]);
+    assert!(plan.out.contains("+max_connections = 620"), "{}", plan.out);
+    let plan = cluster.plan(3, &["-e", "pgpool_connections=200", "-e", limit]);
+    expect_refused(&plan, "swarm-0", "the Pgpools need 620 connections");
 
     let plan = cluster.plan(2, &[]);
     let planned = plan.resources("swarm-0");

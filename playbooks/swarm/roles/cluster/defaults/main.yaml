@@ -43,3 +43,10 @@ postgres_port: 5432
 
 # The port for database clients, on every host.
 pgpool_port: 9999
+
+# The maximum number of concurrent clients of each host's Pgpool. The default fits into PostgreSQL's limit.
+pgpool_connections: "{{ [100, cluster_connection_share | int] | min }}"
+
+# Extra settings for postgresql.conf and pgpool.conf.
+postgres_settings: {}
+pgpool_settings: {}

@@ -1,4 +1,14 @@
 # Finds the state of the cluster, and stops all hosts if this run cannot continue safely. Changes nothing.
+- name: Check that PostgreSQL accepts the connections of every Pgpool
+  assert:
+    that: postgres_settings.max_connections | int >= cluster_needed_connections | int
+    fail_msg: >-
+      the Pgpools need {{ cluster_needed_connections }} connections. Raise or remove max_connections in postgres_settings, or lower
+      pgpool_connections
+    quiet: true
+  any_errors_fatal: true
+  when: "'max_connections' in postgres_settings"
+
 - name: Inspect the current state
   include_role:
     name: "{{ cluster_part }}"

@@ -9,3 +9,22 @@
   loop: "{{ cluster_repositories }}"
   loop_control:
     label: "{{ item.name }}"
+
+# Pgpool-II and GlusterFS need packages from CodeReady Linux Builder. RHEL itself has no such section, and enables it by subscription.
+- name: Find the definition of the CRB repository
+  find:
+    paths: /etc/yum.repos.d
+    patterns: "*.repo"
+    contains: '\[crb\]'
+  register: cluster_crb
+  when: cluster_repositories | length > 0
+
+- name: Enable the CRB repository
+  ini_file:
+    path: "{{ item }}"
+    section: crb
+    option: enabled
+    value: "1"
+    no_extra_spaces: true
+    mode: "0644"
+  loop: "{{ cluster_crb.files | default([]) | map(attribute='path') | list }}"

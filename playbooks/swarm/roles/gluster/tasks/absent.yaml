@@ -20,7 +20,7 @@
     ports: "{{ gluster_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
     state: closed
-  when: cluster_firewall and cluster_keeps
+  when: cluster_firewall | bool and cluster_keeps
 
 - name: Remove GlusterFS
   package:

@@ -2,26 +2,26 @@
   firewall:
     ports: "{{ gluster_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
-  when: cluster_firewall
+  when: cluster_firewall | bool
 
 - name: Install what tells SELinux about folders
   package:
     name: policycoreutils-python-utils
     state: present
-  when: cluster_selinux
+  when: cluster_selinux | bool
 
 - name: Let SELinux give GlusterFS the copy
   sefcontext:
     target: "{{ gluster_brick }}(/.*)?"
     setype: glusterd_brick_t
-  when: cluster_selinux
+  when: cluster_selinux | bool
 
 - name: Create the brick directory
   file:
     path: "{{ gluster_brick }}"
     state: directory
     mode: "0755"
-    setype: "{{ 'glusterd_brick_t' if cluster_selinux else omit }}"
+    setype: "{{ 'glusterd_brick_t' if cluster_selinux | bool else omit }}"
 
 - name: Rejoin with the host's previous identity
   include_tasks: return.yaml

@@ -13,7 +13,7 @@
     name: virt_sandbox_use_fusefs
     state: true
     persistent: true
-  when: cluster_selinux
+  when: cluster_selinux | bool
 
 - name: Mount the shared volume
   mount:

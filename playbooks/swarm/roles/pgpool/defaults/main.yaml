@@ -16,9 +16,3 @@ pgpool_interface: eth0
 # Seconds between health checks, and the number of retries, one second apart, before a server is marked as down.
 pgpool_health_period: 5
 pgpool_health_retries: 10
-
-# The maximum number of concurrent client connections.
-pgpool_connections: 100
-
-# Extra settings for pgpool.conf.
-pgpool_settings: {}

@@ -6,7 +6,7 @@
   loop: "{{ pgpool_openings }}"
   loop_control:
     label: "{{ item.ports | join(', ') }}"
-  when: cluster_firewall
+  when: cluster_firewall | bool
 
 - name: Remove Pgpool-II
   package:

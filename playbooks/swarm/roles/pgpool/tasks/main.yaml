@@ -10,7 +10,7 @@
   loop: "{{ pgpool_openings }}"
   loop_control:
     label: "{{ item.ports | join(', ') }}"
-  when: cluster_firewall
+  when: cluster_firewall | bool
 
 - name: Create the configuration directory
   file:

@@ -3,7 +3,7 @@
     ports: "{{ postgres_port }}/tcp"
     sources: "{{ cluster_addresses.values() | list }}"
     state: closed
-  when: cluster_firewall and cluster_keeps
+  when: cluster_firewall | bool and cluster_keeps
 
 - name: Remove PostgreSQL
   package:

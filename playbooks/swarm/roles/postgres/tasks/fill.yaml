@@ -1,5 +1,6 @@
 - name: Create the replication role
   postgresql_user:
+    login_port: "{{ postgres_port }}"
     name: replicator
     password: "{{ postgres_replication_password }}"
     role_attr_flags: REPLICATION,LOGIN
@@ -8,6 +9,7 @@
 
 - name: Create Pgpool's role
   postgresql_user:
+    login_port: "{{ postgres_port }}"
     name: pgpool
     password: "{{ postgres_pool_password }}"
   become: true
@@ -15,6 +17,7 @@
 
 - name: Allow Pgpool to monitor replication lag
   postgresql_privs:
+    login_port: "{{ postgres_port }}"
     login_db: postgres
     type: group
     objs: pg_monitor
@@ -24,6 +27,7 @@
 
 - name: Allow Pgpool to promote a standby
   postgresql_privs:
+    login_port: "{{ postgres_port }}"
     login_db: postgres
     type: function
     schema: pg_catalog
@@ -35,6 +39,7 @@
 
 - name: Create the application's role
   postgresql_user:
+    login_port: "{{ postgres_port }}"
     name: "{{ postgres_user }}"
     password: "{{ postgres_password }}"
     role_attr_flags: "{{ postgres_user_attributes or omit }}"
@@ -43,6 +48,7 @@
 
 - name: Create the application's database
   postgresql_db:
+    login_port: "{{ postgres_port }}"
     name: "{{ postgres_database }}"
     owner: "{{ postgres_user }}"
     encoding: UTF8
@@ -52,6 +58,7 @@
 
 - name: Create the database's extensions
   postgresql_ext:
+    login_port: "{{ postgres_port }}"
     name: "{{ item }}"
     login_db: "{{ postgres_database }}"
   loop: "{{ postgres_extensions }}"

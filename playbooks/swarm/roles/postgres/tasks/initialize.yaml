@@ -10,14 +10,14 @@
   package:
     name: policycoreutils-python-utils
     state: present
-  when: cluster_selinux
+  when: cluster_selinux | bool
 
 - name: Let SELinux give the server its port
   seport:
     ports: "{{ postgres_port }}"
     proto: tcp
     setype: postgresql_port_t
-  when: cluster_selinux
+  when: cluster_selinux | bool
 
 - name: Make the first data
   command: "{{ cluster_system.postgres_programs }}/postgresql-{{ postgres_version }}-setup initdb"

@@ -11,7 +11,7 @@
   firewall:
     ports: "{{ postgres_port }}/tcp"
     sources: "{{ cluster_addresses.values() | list }}"
-  when: cluster_firewall
+  when: cluster_firewall | bool
 
 - name: Write the replication password file
   copy:
@@ -83,6 +83,7 @@
 
 - name: Wait until the standbys are streaming
   postgresql_query:
+    login_port: "{{ postgres_port }}"
     query: SELECT status FROM pg_stat_wal_receiver
   become: true
   become_user: postgres

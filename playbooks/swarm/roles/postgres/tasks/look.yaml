@@ -3,6 +3,12 @@
     path: "{{ postgres_etc }}/conf.d/server.conf"
   register: postgres_seen
 
+- name: Read the server's settings
+  slurp:
+    path: "{{ postgres_etc }}/conf.d/server.conf"
+  register: postgres_configured
+  when: postgres_seen.stat.exists
+
 - name: Check whether the server is a standby
   stat:
     path: "{{ postgres_data }}/standby.signal"
@@ -10,6 +16,7 @@
 
 - name: Check whether the server accepts writes
   postgresql_query:
+    login_port: "{{ postgres_port }}"
     query: SELECT NOT pg_is_in_recovery() AS writes, timeline_id AS timeline FROM pg_control_checkpoint()
   become: true
   become_user: postgres
@@ -25,3 +32,4 @@
       writes: "{{ (postgres_asked.query_result | default([{}], true) | first).writes | default(false) }}"
       timeline: "{{ (postgres_asked.query_result | default([{}], true) | first).timeline | default(0) }}"
       follows: "{{ postgres_standby.stat.exists }}"
+      connections: "{{ postgres_configured.content | default('') | b64decode | regex_findall('(?m)^max_connections = .?([0-9]+)') | last | default(0) }}"

@@ -12,6 +12,7 @@
 
     - name: Check whether the other servers accept writes
       postgresql_query:
+        login_port: "{{ postgres_port }}"
         query: SELECT NOT pg_is_in_recovery() AS writes, timeline_id AS timeline FROM pg_control_checkpoint()
       become: true
       become_user: postgres

@@ -8,3 +8,6 @@ postgres_primary: >-
       + (postgres_seats | selectattr('led') | map(attribute='host') | list)
       + cluster_keepers) | first }}
 postgres_packages: "{{ [postgres_package] + ([postgres_contrib_package] if postgres_extensions and postgres_contrib_package else []) }}"
+# The limit never falls by itself, because a standby does not start with a lower limit than the primary had.
+postgres_max_connections: >-
+  {{ ([cluster_usual_connections, cluster_needed_connections] + postgres_seats | map(attribute='connections', default=0) | list) | map('int') | max }}

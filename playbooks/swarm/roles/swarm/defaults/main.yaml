@@ -5,5 +5,5 @@ swarm_package: "{{ cluster_system.docker }}"
 swarm_data_path_port: 4789
 swarm_port: 2377
 
-# Docker Engine's data directory.
+# Where Docker Engine keeps its data. Set it if daemon.json has a `data-root`.
 swarm_data: /var/lib/docker

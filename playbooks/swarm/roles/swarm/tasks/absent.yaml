@@ -18,7 +18,7 @@
     ports: "{{ swarm_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
     state: closed
-  when: cluster_firewall
+  when: cluster_firewall | bool
 
 - name: Remove Docker Engine
   package:

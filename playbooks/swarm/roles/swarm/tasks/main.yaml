@@ -14,7 +14,7 @@
   firewall:
     ports: "{{ swarm_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
-  when: cluster_firewall
+  when: cluster_firewall | bool
 
 - name: Make the network by which containers reach their host
   docker_network:
