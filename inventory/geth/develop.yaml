@@ -12,5 +12,8 @@ geth:
       geth_memory: 4Gi
       geth_rpc_service: NodePort
       geth_rpc_api: [eth, net, web3, txpool, debug]
+      # The nodes sync only with a consensus client. Connect your own, or set these two variables.
+      # geth_consensus_image: sigp/lighthouse:v8.0.0
+      # geth_checkpoint_url: https://beacon.example.org
       # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

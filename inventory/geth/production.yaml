@@ -16,5 +16,8 @@ geth:
       geth_rpc_service: LoadBalancer
       geth_rpc_sources: [10.0.0.0/8, 203.0.113.0/24]
       geth_p2p_service: NodePort
+      # The nodes sync only with a consensus client. Connect your own, or set these two variables.
+      # geth_consensus_image: sigp/lighthouse:v8.0.0
+      # geth_checkpoint_url: https://beacon.example.org
       # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

@@ -12,5 +12,8 @@ geth:
       geth_cpu: "4"
       geth_memory: 16Gi
       geth_options: [--cache=8192]
+      # The nodes sync only with a consensus client. Connect your own, or set these two variables.
+      # geth_consensus_image: sigp/lighthouse:v8.0.0
+      # geth_checkpoint_url: https://beacon.example.org
       # Preferably store this secret in a vault.
       geth_jwt: "{{ lookup('env', 'GETH_JWT') }}"

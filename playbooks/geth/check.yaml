@@ -1,4 +1,4 @@
-# Verifies that every environment in the `geth` group has the expected nodes, and that they are ready.
+# Verifies that every environment in the `geth` group has the expected nodes, and that they are ready and in sync.
 - name: Check geth on Kubernetes
   hosts: geth
   gather_facts: false

@@ -169,6 +169,22 @@ impl Environments {
             .expect_exit(code)
     }
 
+    /// Runs `check.yaml` with a mock of `kubectl`, whose pods have blocks of these ages in seconds.
+    fn check(&self, environment: &str, block_ages: &[u64], more: &[&str]) -> Run {
+        let pods: String = block_ages
+            .iter()
+            .enumerate()
+            .map(|(index, age)| {
+                format!("--namespace=geth-{environment}*' exec geth-{index} '*) echo {age};; ")
+            })
+            .collect();
+        let path = self.checkout.path("kubectl");
+        std::fs::write(&path, format!("case \"$*\" in {pods}*) exit 1;; esac\n")).unwrap();
+        let kubectl = json!({"geth_kubectl": ["sh", path]}).to_string();
+        let options = [&["-e", &kubectl], more].concat();
+        self.engine(&["apply", "--yes"], environment, "check.yaml", &options)
+    }
+
     /// Applies, then asserts that a plan has nothing left to do.
     #[track_caller]
     fn converge(&self, environment: &str, more: &[&str]) {
@@ -195,7 +211,7 @@ fn five_environments_from_one_playbook(environments: Environments) {
             "a plan created something"
         );
         environments.converge(environment, &[]);
-        environments.engine(&["apply", "--yes"], environment, "check.yaml", &[]).expect_exit(0);
+        environments.check(environment, &[12; 3], &[]).expect_exit(0);
         let nodes = environments.api.stateful_set(environment);
         let claim =
             &nodes["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"];
@@ -209,6 +225,18 @@ fn five_environments_from_one_playbook(environments: Environments) {
             (&json!(count), &json!(disk), &json!(service))
         );
     }
+
+    // A ready node that does not sync fails the check, except on the dev network.
+    let stalled = environments.check("qa", &[12, 600], &[]).expect_exit(3);
+    assert!(
+        stalled.err.contains("geth-1 is not in sync") && !stalled.err.contains("geth-0 is not"),
+        "{}",
+        stalled.err
+    );
+    let tolerant = ["-e", "geth_max_block_age=900", "-e", "geth_replicas=2"];
+    environments.check("qa", &[12, 600], &tolerant).expect_exit(0);
+    environments.check("qa", &[12], &[]).expect_exit(3);
+    environments.check("nodetest", &[600], &[]).expect_exit(0);
 
     // Changes are shown field by field, and other managers' fields are kept.
     let path = "/apis/apps/v1/namespaces/geth-qa/statefulsets/geth?fieldManager=somebody";

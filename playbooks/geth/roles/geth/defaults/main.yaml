@@ -44,3 +44,7 @@ geth_jwt: ""
 
 # Seconds to wait for the nodes to become ready.
 geth_timeout: 600
+
+# check.yaml fails if a node's newest block is older than this many seconds. It queries the nodes with this command on the controller.
+geth_max_block_age: 120
+geth_kubectl: [kubectl]
