@@ -13,3 +13,4 @@ mod quorum;
 mod redhat;
 mod swarm;
 mod vagrant;
+mod variables;

@@ -7,7 +7,7 @@
   firewall:
     ports: "{{ ethereum_ports }}"
     state: closed
-  when: ethereum_firewall
+  when: ethereum_firewall | bool
 
 - name: Remove the node's directory, keys, chain and client
   file:

@@ -118,7 +118,7 @@
 
 - name: Record the node's genesis entries
   set_fact:
-    ethereum_sealer: "{{ ethereum_node.address[2:] if ethereum_signer else '' }}"
+    ethereum_sealer: "{{ ethereum_node.address[2:] if ethereum_signer | bool else '' }}"
     ethereum_part:
       alloc: "{{ ethereum_alloc | combine({ethereum_node.address: {'balance': ethereum_balance}}) }}"
 
@@ -180,7 +180,7 @@
 - name: Open the node's ports
   firewall:
     ports: "{{ ethereum_ports }}"
-  when: ethereum_firewall
+  when: ethereum_firewall | bool
 
 - name: Run the node under systemd
   systemd_unit:

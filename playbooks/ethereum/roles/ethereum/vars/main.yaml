@@ -1,6 +1,6 @@
 # The client names a chain after its genesis file.
 ethereum_chain: genesis
-ethereum_rpc: http://127.0.0.1:{{ ethereum_rpc_port }}
+ethereum_rpc: http://{{ '127.0.0.1' if ethereum_rpc_address in ['0.0.0.0', '::'] else ethereum_rpc_address }}:{{ ethereum_rpc_port }}
 ethereum_ports: "{{ [ethereum_p2p_port] + ([] if ethereum_rpc_address == '127.0.0.1' else [ethereum_rpc_port]) }}"
 # The current and future nodes, and the details that each reported.
 ethereum_members: >-
@@ -38,7 +38,7 @@ ethereum_sealers_count: "{{ (ethereum_sealers[2:] | length / 2 - 97) / 20 }}"
 # Clique's signers, in the order of their addresses.
 ethereum_signers: "{{ ethereum_nodes | map(attribute='ethereum_sealer') | select | sort }}"
 ethereum_config:
-  chainId: "{{ ethereum_chain_id }}"
+  chainId: "{{ ethereum_chain_id | int }}"
   homesteadBlock: 0
   eip150Block: 0
   eip155Block: 0
@@ -49,6 +49,6 @@ ethereum_config:
   istanbulBlock: 0
   berlinBlock: 0
   londonBlock: 0
-  clique: {period: "{{ ethereum_period }}", epoch: 30000}
+  clique: {period: "{{ ethereum_period | int }}", epoch: 30000}
 # The block to compare: the highest block on any node when the check began.
 ethereum_settled: "{{ ethereum_in_run | map('extract', hostvars, ['ethereum_newest', 'json', 'result']) | map('int', base=16) | max }}"
