@@ -23,6 +23,7 @@ jubatus_jubactl: >-
 jubatus_jubactl_start: >-
   {{ jubatus_jubactl }} --cmd start --num {{ jubatus_server_count }} --datadir {{ jubatus_home }}
   {{- ' --listen_if ' ~ jubatus_interface if jubatus_interface else '' }}
+jubatus_may_have_servers: "{{ jubatus_server_count > 0 or jubatus_has_run.children is defined }}"
 jubatus_active: "{{ jubatus_actives.children | default([]) }}"
 # The processes that are restarted one after the other: servers, or supervisors with all their servers.
 jubatus_turns: >-
