@@ -300,7 +300,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     // A wiped node rejoins with a new ID.
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
     let plan = cluster.plan(2);
-    let planned = plan.resources("quorum-1");
+    let planned = plan.resources("quorum-0 (delegated from quorum-1)");
     let planned_steps: Vec<&str> = ["Take out", "Add the node", "Promote it"]
         .into_iter()
         .filter(|name| planned.iter().any(|p| p.contains(name)))
@@ -333,7 +333,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let plan =
         cluster.plan_with(&["--limit", "quorum-3", "-e", "quorum_state=absent"]).expect_exit(2);
     assert!(
-        plan.resources("quorum-3")
+        plan.resources("quorum-0 (delegated from quorum-3)")
             .iter()
             .any(|line| line.contains("Take the node out of the cluster")),
         "{}",

@@ -50,7 +50,7 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
     TcpListener::bind(address).map_err(|cause| Error::Listen { address: address.to_owned(), cause })
 }
 
-/// Runs until the node is killed, removed or rejected.
+/// Runs until the node is killed or rejected.
 pub(crate) fn run(datadir: &Path, options: &Options, is_release_2_2_5: bool) -> Result<(), Error> {
     if !options.raft {
         return Err(Error::Message("this stand-in supports only --raft consensus".into()));

@@ -137,12 +137,6 @@ impl Raft {
             .map_err(to_message)?;
         let mut replicated = ReplicatedState::new(&persistent.initial, &start.genesis)?;
         log.iter().take(persistent.commit).for_each(|entry| replicated.apply(&entry.change));
-        if replicated.removed.contains(&persistent.raft_id) {
-            return Err(format!(
-                "raft id {} was removed from the cluster; ids are never used again",
-                persistent.raft_id
-            ));
-        }
         let raft_state = RaftState {
             replicated,
             role: Role::Follower,
@@ -262,9 +256,6 @@ impl Raft {
             {
                 exit_with_error(why);
             }
-            if why.contains("was removed") {
-                exit_with_error(why);
-            }
         }
         if response.term > state.persistent.term {
             self.become_follower(state, response.term, None);
@@ -310,8 +301,8 @@ impl Raft {
         }
     }
 
-    /// Applies the log's entries up to the length `to`. Exits the process if they remove this
-    /// member or give its ID to another node.
+    /// Applies the log's entries up to the length `to`. Exits the process if they give this
+    /// member's ID to another node. As in GoQuorum, a removed member keeps running.
     fn commit(&self, state: &mut RaftState, to: usize) {
         for index in state.persistent.commit..to {
             let change = state.log[index].change.clone();
@@ -328,18 +319,10 @@ impl Raft {
         if local_member.is_some_and(|m| m.enode.id != self.enode.id) {
             exit_with_error(&format!("raft id {} is another node's", self.id));
         }
-        if state.replicated.removed.contains(&self.id) {
-            // Delay the exit, so that the other members are notified first.
-            let why = format!("raft id {} was removed from the cluster", self.id);
-            thread::spawn(move || {
-                thread::sleep(Duration::from_secs(1));
-                exit_with_error(&why)
-            });
-        }
     }
 
-    /// Does the leader's periodic work: steps down if it has lost its majority, appends a block or
-    /// a proposal that is due, and sends entries to the other members.
+    /// Does the leader's periodic work: steps down if it is removed or has lost its majority,
+    /// appends a block or a proposal that is due, and sends entries to the other members.
     fn leader_tick(self: &Arc<Self>, state: &mut RaftState) {
         let voters = state.replicated.voters();
         let is_reachable = |id: &&u16| {
@@ -349,8 +332,11 @@ impl Raft {
                     .get(*id)
                     .is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT * 2)
         };
-        if voters.iter().filter(is_reachable).count() * 2 <= voters.len() {
-            println!("{} cannot reach a majority", self.id);
+        // A removed leader first notifies the other members.
+        let has_left = !voters.contains(&self.id)
+            && state.leaving.get(&self.id).is_none_or(|(_, at)| at.elapsed() > ELECTION_TIMEOUT);
+        if has_left || voters.iter().filter(is_reachable).count() * 2 <= voters.len() {
+            println!("{} steps down", self.id);
             (state.election_timer_start, state.election_timeout) =
                 (Instant::now(), random_election_timeout());
             return self.become_follower(state, state.persistent.term, None);
