@@ -19,6 +19,7 @@
   include_tasks: register.yaml
   when: quorum_catalog | length > 0
 
+# An election may need a member that has yet to start.
 - name: Wait until the node reports a leader
   uri:
     url: "{{ quorum_url }}"
@@ -30,6 +31,7 @@
   retries: "{{ quorum_timeout }}"
   delay: 1
   changed_when: false
+  when: quorum_joins or quorum_resuming | length == 0
 
 - name: Mark the join as finished
   file:

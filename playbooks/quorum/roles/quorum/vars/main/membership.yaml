@@ -67,7 +67,9 @@ quorum_stopped_removals: >-
 quorum_running_removals: >-
   {{ quorum_roster | selectattr('active') | selectattr('status', 'equalto', 'leaving') | sort(attribute='leads', reverse=true)
      if quorum_survivors else [] }}
-quorum_joining: "{{ quorum_remaining | reject('in', quorum_old + quorum_missing) | list if quorum_old else [] }}"
+# The hosts that join. Those that an interrupted run has already added are first, because the majority may depend on them.
+quorum_resuming: "{{ quorum_roster | selectattr('status', 'equalto', 'kept') | map(attribute='host') | reject('in', quorum_old + quorum_missing) | list }}"
+quorum_joining: "{{ quorum_resuming + quorum_remaining | reject('in', quorum_old + quorum_missing + quorum_resuming) | list if quorum_old else [] }}"
 
 # The latest member list that a task has requested. A node that is not a member returns an empty list.
 quorum_listed: "{{ quorum_view.json.result | default([], true) }}"
