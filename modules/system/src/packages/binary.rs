@@ -74,8 +74,8 @@ contract::module! {
     doc: "Installs a single program from a file or URL, extracting it from an archive if \
           necessary. The old program is replaced atomically, so running processes keep using the \
           old file. The mode defaults to 0755.\n\n\
-          The file must be a program for the host's operating system and processor, or a script \
-          that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
+          Unless its mode is not executable, the file must be a program for the host's operating \
+          system and processor, or a script that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
           it finds its shared libraries if the old program does. A plan never runs the new program.",
     examples: [r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#],
 }
@@ -370,6 +370,15 @@ mod tests {
             assert!(message.contains(expected), "{message}");
             assert_eq!(harness.read("tool").as_deref(), Some(working));
         }
+    }
+
+    #[test]
+    fn a_file_that_is_not_executable_may_have_any_format() {
+        let mut harness = ModuleHarness::new();
+        let blob = harness.add_blob(b"bytecode");
+        let args = json!({"path": "/scratch/plugin", "_blob": blob, "mode": "0644"});
+        harness.assert_converges(&MODULE, args);
+        assert_eq!(harness.read("plugin").as_deref(), Some("bytecode"));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use super::version::{Reported, VersionCheck};
 use super::{Args, source_label};
 use host::clients::http::without_credentials;
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, DesiredPath, FileKind};
+use host::files::{Content, DesiredPath, FileKind, Mode};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -37,10 +37,16 @@ impl NewProgram<'_> {
         version: Option<&VersionCheck<'_>>,
         installed: Option<Reported>,
     ) -> Result<(), ModuleError> {
+        // A JAR file or a plugin is loaded by another program.
+        if version.is_none()
+            && matches!(self.desired.mode, Some(Mode::Bits(bits)) if bits & 0o111 == 0)
+        {
+            return Ok(());
+        }
         let platform = Platform::of_host();
         let interpreter = platform.inspect(&self.content).map_err(|kind| {
             let failure = Failure::new(format!("{} is {kind}", self.label())).hint(format!(
-                "the host needs a program for {platform}. To install any other file, use `copy`"
+                "the host needs a program for {platform}. To install any other file, set `mode: \"0644\"`"
             ));
             self.source_error(host, failure)
         })?;
