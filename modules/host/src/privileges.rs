@@ -4,7 +4,7 @@
 use crate::{Command, Host};
 use protocol::outcome::Failure;
 
-const BECOME_HINT: &str = "permission denied: does it need `become: true`?";
+pub(crate) const BECOME_HINT: &str = "permission denied: does it need `become: true`?";
 
 /// An action that the current module run cannot perform as this user.
 struct MissingPrivilege(String);

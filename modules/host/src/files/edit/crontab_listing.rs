@@ -1,5 +1,6 @@
 //! Interprets a failure of `crontab -l`.
 
+use crate::privileges::BECOME_HINT;
 use crate::{Host, Output};
 use protocol::outcome::ModuleError;
 
@@ -16,5 +17,11 @@ impl Host {
                     || MISSING_MESSAGES.iter().any(|message| stderr.contains(message)))
         })
         .map(drop)
+        .map_err(|error| match error {
+            ModuleError::Failed(failure) if !rustix::process::geteuid().is_root() => {
+                failure.hint(BECOME_HINT).into()
+            }
+            other => other,
+        })
     }
 }
