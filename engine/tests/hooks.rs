@@ -104,7 +104,7 @@ fn the_action_works_with_github() {
 }
 
 #[test]
-#[ignore = "needs curl, jq and unzip"]
+#[ignore = "needs curl, jq, shellcheck and unzip"]
 fn the_template_works_with_gitlab() {
     test_against_mock("test_gitlab");
 }
