@@ -592,7 +592,7 @@ impl Hosts {
             config += &format!("Host {}\n  HostName {}\n", machine.node(), machine.address());
         }
         config += &format!(
-            "Host *\n  User root\n  IdentityFile {}\n  IdentitiesOnly yes\n  UserKnownHostsFile {}\n  BatchMode yes\n  ConnectTimeout 3\n  ServerAliveInterval 1\n  ServerAliveCountMax 3\n  LogLevel ERROR\n  ControlMaster auto\n  ControlPersist 60\n  ControlPath {directory}/%h.ctl\n",
+            "Host *\n  User root\n  IdentityFile {}\n  IdentitiesOnly yes\n  UserKnownHostsFile {}\n  BatchMode yes\n  ConnectTimeout 10\n  ServerAliveInterval 1\n  ServerAliveCountMax 10\n  LogLevel ERROR\n  ControlMaster auto\n  ControlPersist 60\n  ControlPath {directory}/%h.ctl\n",
             self.key().display(),
             known_hosts.display()
         );
