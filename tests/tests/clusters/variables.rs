@@ -45,17 +45,18 @@ fn booleans_and_numbers_give_the_same_plan_as_strings() {
     std::fs::write(checkout.path("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(checkout.path("client.tar.gz"), "").unwrap();
     let required = json!({
+        "loom_binary": binary_path("loom"),
         "quorum_binary": binary_path("geth"), "quorum_bootnode_binary": binary_path("bootnode"),
         "ethereum_client": checkout.path("client.tar.gz"),
         "cluster_secret": "a long random text", "stack_image": "app:1",
     });
     let group = json!({"hosts": {"node-0": {}}, "vars": required});
-    let groups = ["quorum", "zookeeper", "jubatus", "ethereum", "swarm"];
+    let groups = ["loom", "quorum", "zookeeper", "jubatus", "ethereum", "swarm"];
     let groups: Map<String, Value> =
         groups.iter().map(|name| ((*name).to_owned(), group.clone())).collect();
     std::fs::write(checkout.path("groups.json"), json!(groups).to_string()).unwrap();
 
-    for playbook in ["quorum", "jubatus", "ethereum", "swarm"] {
+    for playbook in ["loom", "quorum", "jubatus", "ethereum", "swarm"] {
         let site = format!("playbooks/{playbook}/site.yaml");
         let plan = |variables: &str| {
             let args = ["plan", "-i", "hosts.yaml", "-i", "groups.json", &site, "-e", variables];
