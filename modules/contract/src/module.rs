@@ -169,7 +169,8 @@ fn argument_failure(error: protocol::arguments::ArgumentError) -> ModuleError {
 }
 
 /// Declares `MODULE` and `MODULE_TRAITS` for the module's file, from its `Args` and its function
-/// `converge`. The optional key `traits` lists fields of [`host::traits::ModuleTraits`].
+/// `converge`. The optional key `traits` lists fields of [`host::traits::ModuleTraits`]. The optional
+/// key `inspect` names a function that sees the arguments before parsing converts their types.
 ///
 /// ```text
 /// module! {
@@ -195,7 +196,7 @@ macro_rules! module {
         }
         trimmed
     } };
-    (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident $(except $verbatim:literal)?,)? $(one_of: [$($one:literal),* $(,)?],)? $(traits: [$($traits:tt)*],)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
+    (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident $(except $verbatim:literal)?,)? $(one_of: [$($one:literal),* $(,)?],)? $(inspect: $inspect:path,)? $(traits: [$($traits:tt)*],)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
         /// What the core needs to know about the module.
         pub const MODULE_TRAITS: $crate::host::traits::ModuleTraits = $crate::host::module_traits![$($($traits)*)?];
 
@@ -212,6 +213,7 @@ macro_rules! module {
             arguments: <Args as $crate::protocol::arguments::Arguments>::declared,
             check: |given| $crate::module::parse_arguments_with_one_of::<Args>($name, given, &[$($($one),*)?]).map(|_| ()),
             converge: |given, host| {
+                $($inspect(given, host)?;)?
                 let given = $crate::module!(@given given $($values $($verbatim)?)?);
                 $crate::module::converge_with_one_of::<Args>($name, given, &[$($($one),*)?], host, converge)
             },

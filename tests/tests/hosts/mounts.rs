@@ -77,3 +77,21 @@ fn a_moved_bind_mount_is_pruned_and_keeps_its_data() {
     assert!(pruned.contains("relies on it"), "{pruned}");
     assert_eq!(fixture.sh("cat /var/chain/settings; mountpoint -q /srv/full"), "x");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn refused_options_leave_a_tmpfs_mounted() {
+    let fixture = HostFixture::new(&[]);
+    let task = |options: &str| {
+        format!(
+            "- mount: {{path: /srv/data, src: tmpfs, fstype: tmpfs, opts: '{options}', state: mounted}}\n"
+        )
+    };
+    fixture.converge(&task("size=8m"));
+    fixture.sh("head -c 4M /dev/zero >/srv/data/file");
+    for options in ["size=1m", "size=8m,noatim"] {
+        fixture.engine(&["apply", "--yes"], &task(options)).expect_exit(3);
+        let state = "wc -c </srv/data/file; awk '$2 == \"/srv/data\" {print $4}' /etc/fstab";
+        assert_eq!(fixture.sh(state), "4194304\nsize=8m", "{options}");
+    }
+}

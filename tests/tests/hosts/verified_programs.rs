@@ -160,3 +160,43 @@ fn a_program_that_cannot_run_does_not_replace_one_that_can() {
     site.hosts.sh(0, "cmp /bin/sleep /usr/local/bin/app && app 0");
     site.plan(&binary("/bin/sleep")).expect_exit(0);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_service_follows_its_program_its_watched_files_and_its_install_section() {
+    let site = Site::new();
+    let tasks = |script: &str, target: &str| {
+        json!({"block": [
+            {"copy": {"dest": "/usr/local/bin/app", "content": format!("#!/bin/sh\n{script}\n"), "mode": "0755"}},
+            {"systemd_unit": {
+                "name": "app", "service": {"ExecStart": "app", "Restart": "on-failure"},
+                "install": {"WantedBy": target}, "watch": ["/srv/settings"],
+            }},
+        ]})
+    };
+    // The crashes reach the start limit, which must not delay the corrected program.
+    expect_failure(&site.apply(&tasks("exit 1", "multi-user.target")), "app.service");
+    site.apply(&tasks("exec sleep 1000", "multi-user.target")).expect_exit(0);
+    site.apply(&tasks("exec sleep 2000", "multi-user.target")).expect_exit(0);
+    assert_eq!(site.inspect("ps -o args= $pid"), "sleep 2000\n");
+
+    let current = tasks("exec sleep 2000", "graphical.target");
+    site.plan(&current).expect_exit(2);
+    site.engine(&["apply", "plan.json"]).expect_exit(0);
+    let links = site.hosts.sh(0, "cd /etc/systemd/system; echo *.wants/app.service");
+    assert_eq!(links, "graphical.target.wants/app.service\n");
+
+    // The plan cannot know whether the watched file changes.
+    let before = site.inspect("echo $pid");
+    site.plan(&json!({"block": [
+        {"command": "mktemp", "register": "name"},
+        {"genesis": {"path": "/srv/settings", "parts": [{"validators": ["{{ name.stdout }}"]}]}},
+        current["block"][1],
+    ]}))
+    .expect_exit(2);
+    site.engine(&["apply", "plan.json"]).expect_exit(0);
+    assert_ne!(site.inspect("echo $pid"), before);
+
+    let ends = site.apply(&tasks("exit 0", "graphical.target")).expect_exit(0);
+    assert!(ends.err.contains("exited right after it started"), "{}", ends.err);
+}

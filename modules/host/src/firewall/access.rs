@@ -111,6 +111,10 @@ impl Firewall<'_> {
                 backend.name()
             ));
         }
+        let is_restricted = !open || access.rules.iter().all(|rule| rule.source.is_some());
+        if permanent && is_restricted && backend == Backend::Nftables && !after.saved.is_empty() {
+            self.warn_if_not_loaded_at_boot();
+        }
         // If ufw does not manage IPv6, it blocks all of it.
         let checks_ipv6 = backend != Backend::Ufw && has_routable_ipv6_address();
         for warning in exposure_warnings(access, &claims, &after, checks_ipv6) {

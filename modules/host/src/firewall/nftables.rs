@@ -5,6 +5,7 @@ use super::nftables_json::parse_filters;
 use super::rules::{Filter, Removal, Ruleset};
 use super::{Firewall, OpenPorts, has_program};
 use crate::files::{DesiredPath, Entry, encoding};
+use crate::services::systemd::Scope;
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use serde_json::Value as Json;
@@ -83,6 +84,16 @@ impl Firewall<'_> {
             return Ok(());
         }
         Err(ModuleError::Unknown(format!("the firewall's rules (an earlier task changes {file})")))
+    }
+
+    pub(super) fn warn_if_not_loaded_at_boot(&mut self) {
+        // The host may load the ruleset in another way, or have no systemd.
+        let service = self.host.units(Scope::System).observe("nftables.service");
+        if service.is_ok_and(|service| service.enabled() == Some(false)) {
+            self.host.warn(
+                "nftables.service is not enabled, so every port may be open after a reboot".into(),
+            );
+        }
     }
 
     pub(super) fn read_nftables(&mut self) -> Result<Ruleset, ModuleError> {

@@ -4,13 +4,10 @@ use super::model::{Deployment, TaskStatus};
 use super::prune::{Orphan, Retention};
 use super::removal::CHANGED_REASON;
 use crate::Host;
-use crate::system::mounts::{FstabEntry, KIND};
+use crate::system::mounts::{FstabEntry, KIND, MEMORY_FS_TYPES};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
-
-/// File systems whose files are lost when they are unmounted.
-const MEMORY_FS_TYPES: [&str; 2] = ["tmpfs", "ramfs"];
 
 /// Returns the name of a remaining task that manages something in the mount at `path`, or that
 /// mounts a part of it elsewhere.

@@ -16,6 +16,8 @@ use std::path::{Path, PathBuf};
 pub use crate::compat::system_mounts::*;
 
 pub(crate) const KIND: &str = "mount";
+/// File systems whose files are lost when they are unmounted.
+pub(crate) const MEMORY_FS_TYPES: [&str; 2] = ["tmpfs", "ramfs"];
 
 /// Access to a host's mounts.
 pub struct Mounts<'a> {
@@ -285,7 +287,7 @@ impl Mounts<'_> {
                 &["umount", "--", &line.path],
                 &format!("cannot unmount {}", line.path),
             )?;
-        } else if current.is_some() {
+        } else if let Some(current) = &current {
             let remount_output = self.host.run_mutating(&Command::new([
                 "mount",
                 "-o",
@@ -293,10 +295,21 @@ impl Mounts<'_> {
                 "--",
                 &line.path,
             ]))?;
-            if !self.host.is_live() || remount_output.is_some_and(|o| o.success()) {
+            let Some(refusal) = remount_output.filter(|output| !output.success()) else {
                 self.store_prediction(line, true);
                 return Ok(());
+            };
+            if MEMORY_FS_TYPES.contains(&current.fstype.as_str()) && !line.is_bind() {
+                let failure = Failure::new(format!(
+                    "Error remounting {}: {}",
+                    line.path,
+                    refusal.stderr_text().trim()
+                ));
+                return Err(failure
+                    .hint("it is not unmounted, which would destroy its files")
+                    .into());
             }
+            // Some options, such as those of NFS, cannot be changed by a remount.
             self.run_mount_command(
                 &["umount", "--", &line.path],
                 &format!("cannot unmount {}", line.path),
@@ -317,7 +330,13 @@ impl Mounts<'_> {
                 &line.path,
             ],
         };
-        self.run_mount_command(&command, &format!("Error mounting {}", line.path))?;
+        let result = self.run_mount_command(&command, &format!("Error mounting {}", line.path));
+        if let Some(former) =
+            current.filter(|_| result.is_err() && !is_other_source && !line.is_bind())
+        {
+            self.mount_again(&former)?;
+        }
+        result?;
         self.store_prediction(line, true);
         if !self.host.is_live() {
             return self.predict_mount_content(line);
@@ -336,6 +355,16 @@ impl Mounts<'_> {
             }
             Some(_) => Ok(()),
         }
+    }
+
+    /// Restores a mount that was unmounted for options that turned out to be invalid.
+    fn mount_again(&mut self, former: &ActiveMount) -> Result<(), ModuleError> {
+        let ActiveMount { path, source, fstype, options } = former;
+        let command = Command::new(["mount", "-t", fstype, "-o", options, "--", source, path]);
+        if self.host.run_mutating(&command)?.is_some_and(|output| !output.success()) {
+            self.host.warn(format!("{path} is unmounted now: its former options fail too"));
+        }
+        Ok(())
     }
 
     /// Remounts a file system on which some of the line's options are not in force. It is never

@@ -4,8 +4,10 @@ use contract::{arguments, module};
 use host::Host;
 use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::firewall::{Backend, OpenPorts, PortAccess};
+use protocol::arguments::Arguments;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
 
 #[doc(hidden)]
 pub use crate::compat::network_firewall::*;
@@ -39,6 +41,7 @@ arguments! {
 
 module! {
     name: "firewall", collection: "engine", aliases: [], effects: World,
+    inspect: reject_null_sources,
     traits: [
         prune_argument = Some(("state", "absent")),
         removal_argument = Some(("state", "absent")),
@@ -53,6 +56,17 @@ module! {
         r#"{"ports": ["9999/tcp", "46656-46658/tcp"]}"#,
         r#"{"ports": "5432/tcp", "sources": ["10.0.0.0/8"]}"#,
     ],
+}
+
+/// Null means "not set" elsewhere, but here it is more likely a YAML list that has lost its last item.
+fn reject_null_sources(given: &Map, _: &mut Host) -> Result<(), ModuleError> {
+    let is_null = ["sources", "source"].iter().any(|name| given.get(*name) == Some(&Value::Null));
+    if is_null && Args::parse("firewall", given).is_ok_and(|args| args.state == State::Present) {
+        let failure =
+            Failure::new("`sources` is null, which would open the ports to every address");
+        return Err(failure.hint("write `[]` for nobody, or `any` for every address").into());
+    }
+    Ok(())
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -130,4 +144,18 @@ fn parse_ports(args: &Args, sources: &[Option<&str>]) -> Result<Vec<OpenPorts>, 
         }
     }
     Ok(port_rules)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MODULE;
+    use contract::test_support::ModuleHarness;
+    use serde_json::json;
+
+    #[test]
+    fn null_sources_open_nothing() {
+        let args = json!({"ports": [8545], "sources": null});
+        let message = ModuleHarness::new().expect_failure(&MODULE, args);
+        assert!(message.contains("`sources` is null"), "{message}");
+    }
 }

@@ -12,6 +12,7 @@ use host::files::Mode;
 use host::files::content::large_content::LargeContent;
 use new_program::NewProgram;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::{Map, Value};
 use protocol::wildcard;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -47,7 +48,7 @@ contract::arguments! {
         /// If true, back up the old program before replacing it.
         backup: bool = false,
         /// HTTP headers to send.
-        headers: Option<protocol::value::Map>,
+        headers: Option<Map>,
         /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
         /// The download timeout in seconds.
@@ -64,6 +65,7 @@ contract::arguments! {
 contract::module! {
     name: "binary", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
+    inspect: warn_about_unquoted_version,
     traits: [
         completed_on_controller,
         downloads_content,
@@ -78,6 +80,15 @@ contract::module! {
           system and processor, or a script that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
           it finds its shared libraries if the old program does. A plan never runs the new program.",
     examples: [r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#],
+}
+
+fn warn_about_unquoted_version(given: &Map, host: &mut Host) -> Result<(), ModuleError> {
+    if let Some(version @ Value::Float(_)) = given.get("version") {
+        host.warn(format!(
+            "`version` is the number {version}: quote it, because YAML reads 1.10 as 1.1"
+        ));
+    }
+    Ok(())
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -370,6 +381,14 @@ mod tests {
             assert!(message.contains(expected), "{message}");
             assert_eq!(harness.read("tool").as_deref(), Some(working));
         }
+    }
+
+    #[test]
+    fn a_version_that_yaml_reads_as_a_number_causes_a_warning() {
+        let mut harness = ModuleHarness::new();
+        harness.install_program("tool", "#!/bin/sh\necho 1.1\n");
+        harness.apply(&MODULE, json!({"path": "/scratch/tool", "src": "new", "version": 1.10}));
+        assert!(harness.host.take_warnings().concat().contains("quote it"));
     }
 
     #[test]

@@ -4,14 +4,18 @@ mod render;
 
 use crate::services::systemd::ManagerScope;
 use contract::{arguments, module};
-use host::Host;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
+use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Map;
 use render::render_unit;
 use std::path::{Path, PathBuf};
+
+/// Where systemd looks for a program that a unit names without a path.
+const PROGRAM_DIRECTORIES: [&str; 6] =
+    ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
 choices! {
     pub enum State {
@@ -45,7 +49,8 @@ arguments! {
         /// since it started.
         restart_on_change: bool = true,
         /// Paths that trigger a restart if they have changed since the unit started. Directories
-        /// are watched recursively.
+        /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
+        /// to an interpreter. A path that is deleted or mounted over does not count as changed.
         watch: Option<Vec<String>>,
         /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
         /// `~/.config/systemd/user` for a user unit.
@@ -70,7 +75,8 @@ module! {
           The task fails if systemd would ignore a line or refuse the unit.\n\n\
           A service that the task starts must stay up for three seconds. If it crashes once, it must \
           then stay up for ten. A service that is found crash-looping is restarted and checked in \
-          the same way. Repeated exits that are further apart cause a warning.",
+          the same way. Repeated exits that are further apart cause a warning, and so does a service \
+          that ends at once without an error.",
     examples: [
         r#"{"name": "engine-example", "service": {"ExecStart": "/bin/sleep infinity"}, "install": {"WantedBy": "multi-user.target"}}"#,
         r#"{"name": "engine-example", "state": "absent"}"#,
@@ -84,7 +90,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return remove_unit(&name, scope, file, host);
     }
     let content = render_unit(args)?;
-    check_file(args, &name, &file, &content, host)?;
+    let installed = match host.files().read(&file) {
+        // The file is written whatever an earlier task leaves there.
+        Err(ModuleError::Unknown(_)) => None,
+        installed => installed?,
+    };
+    check_file(args, &name, &file, &content, installed.as_deref(), host)?;
+    let has_stale_links = installed.is_some_and(|installed| {
+        install_section(&String::from_utf8_lossy(&installed)) != install_section(&content)
+    }) && host.units(scope).observe(&name)?.enabled() == Some(true);
     let desired = DesiredPath {
         entry: Some(Entry::File(Content::of(content.into_bytes()))),
         mode: Some(args.mode.clone().unwrap_or(Mode::Bits(0o644))),
@@ -98,6 +112,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let enabled = DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() };
         units.daemon_reload_for_unit(&name, &enabled)?;
         unit = units.observe(&name)?;
+    }
+    if has_stale_links && args.enabled {
+        let manager = if scope == Scope::User { "--user" } else { "--system" };
+        let reenable = Command::new(["systemctl", manager, "reenable", "--", &name]);
+        if let Some(output) = host.run_and_record(&reenable)? {
+            output.require_success(&format!("cannot update the links that enable {name}"))?;
+        }
     }
     let mut run = match args.state {
         State::Started if unit.is_running() && args.restart_on_change => {
@@ -117,7 +138,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.warn(format!("{name} is crash-looping: see `journalctl -u {name}` on the host"));
         run = RunState::Restarted;
     }
-    let restarts_afresh = run == RunState::Restarted && unit.is_auto_restarted();
+    let restarts_afresh = run == RunState::Restarted && unit.is_auto_restarted()
+        || run != RunState::Stopped && unit.has_failed();
     let desired = DesiredUnit {
         run: (!restarts_afresh).then_some(run),
         enabled: Some(args.enabled),
@@ -145,14 +167,10 @@ fn check_file(
     name: &str,
     file: &Path,
     content: &str,
+    installed: Option<&[u8]>,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let installed = match host.files().read(file) {
-        // The file is written whatever an earlier task leaves there.
-        Err(ModuleError::Unknown(_)) => None,
-        installed => installed?,
-    };
-    let is_new = installed.as_deref() != Some(content.as_bytes());
+    let is_new = installed != Some(content.as_bytes());
     // A faulty unit that is already installed can always be stopped.
     if !is_new && args.state == State::Stopped {
         return Ok(());
@@ -175,6 +193,13 @@ fn check_file(
         .into());
     }
     Ok(())
+}
+
+/// Returns the settings in a unit file's `[Install]` section, which only `systemctl enable` applies.
+fn install_section(content: &str) -> Vec<&str> {
+    let lines = content.lines().map(str::trim).skip_while(|line| *line != "[Install]").skip(1);
+    let lines = lines.take_while(|line| !line.starts_with('['));
+    lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';'])).collect()
 }
 
 /// Returns the program in `ExecStart`, if it must exist at that path before the unit starts.
@@ -217,7 +242,18 @@ fn changed_since_start(
     }
     let mut paths = vec![file];
     paths.extend(unit.property("DropInPaths").split_whitespace().map(PathBuf::from));
-    paths.extend(unit.exec_paths().into_iter().map(PathBuf::from));
+    for program in unit.exec_paths() {
+        if program.starts_with('/') {
+            paths.push(program.into());
+            continue;
+        }
+        for candidate in PROGRAM_DIRECTORIES.map(|directory| Path::new(directory).join(program)) {
+            if matches!(host.files().stat_followed(&candidate), Ok(Some(_))) {
+                paths.push(candidate);
+                break;
+            }
+        }
+    }
     paths.extend(args.watch.iter().flatten().map(|p| host.expand_home(p)));
     host.units(scope).file_changed_since_start(unit, &paths)
 }

@@ -315,7 +315,8 @@ impl Units<'_> {
     }
 
     /// Returns the first of `files` that changed after the unit was started, searching directories
-    /// recursively. `None` if there is none or the unit is not running.
+    /// recursively. `None` if there is none or the unit is not running. In a plan, the result is
+    /// unknown if an earlier task may write one of them.
     pub fn file_changed_since_start(
         &mut self,
         unit: &Unit,
@@ -334,6 +335,13 @@ impl Units<'_> {
         for file in files {
             if self.changed_between(file, started, now, 0)? {
                 return Ok(Some(file.clone()));
+            }
+        }
+        for file in files.iter().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
+            let resolved = self.host.files().resolve_symlinks(file)?;
+            let mut unknown = self.host.overlay.unknown_content.iter();
+            if let Some((_, cause)) = unknown.find(|(path, _)| path.starts_with(&resolved)) {
+                return Err(ModuleError::Unknown(format!("{} ({cause})", file.display())));
             }
         }
         Ok(None)

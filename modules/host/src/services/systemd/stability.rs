@@ -36,6 +36,14 @@ impl Unit {
         self.property("NRestarts").parse().unwrap_or(0)
     }
 
+    /// Returns true if a service that is meant to keep running has ended without an error.
+    fn has_exited_unexpectedly(&self) -> bool {
+        // systemd forgets the exit time when it unloads an inactive service.
+        self.property("Id").ends_with(".service")
+            && self.property("SubState") == "dead"
+            && self.property("Type") != "oneshot"
+    }
+
     fn is_awaiting_restart(&self) -> bool {
         self.property("SubState") == "auto-restart"
     }
@@ -107,16 +115,18 @@ impl Units<'_> {
         Ok(false)
     }
 
-    /// Restarts a service that systemd has been restarting. Such a service alternates between
-    /// `active` and `activating`, so the change names a fixed state, on which a plan and its apply
-    /// agree.
+    /// Restarts a service that has failed, or that systemd has been restarting. The latter
+    /// alternates between `active` and `activating`, so the change names a fixed state, on which a
+    /// plan and its apply agree.
     ///
     /// # Errors
     /// The service does not start.
     #[doc(hidden)]
     pub fn restart_afresh(&mut self, name: &str, unit: &mut Unit) -> Result<(), ModuleError> {
         let change = Change::new(Action::Update, KIND, name);
-        self.host.record_change(change.field("state", "active", "restarted"));
+        let (before, after) =
+            if unit.has_failed() { ("failed", "started") } else { ("active", "restarted") };
+        self.host.record_change(change.field("state", before, after));
         // The earlier failures would count towards the unit's start limit.
         self.run_systemctl_checked(&["reset-failed", name], &format!("cannot reset {name}"))?;
         if let Some(output) = self.run_systemctl(&["restart", name])?.filter(|o| !o.success()) {
@@ -135,7 +145,14 @@ impl Units<'_> {
             return Ok(());
         }
         match self.watch(name, unit)? {
-            Stability::Stable => Ok(()),
+            Stability::Stable => {
+                if unit.has_exited_unexpectedly() {
+                    self.host.warn(format!(
+                        "{name} exited right after it started, and is not running. If that is intended, set `Type: oneshot`; if the program forks, set `Type: forking`"
+                    ));
+                }
+                Ok(())
+            }
             Stability::Repeating => {
                 self.host.warn(format!(
                     "{name} exited with success right after it started, and systemd restarts it"

@@ -60,7 +60,7 @@ contract::module! {
               key: pub_key.value\n\
           ```\n\n\
           If a node is initialised again, its new genesis replaces the saved copy. An edit to a merged file is undone, unless it removes \
-          the node's own items, which is an error.\n\n\
+          the node's own items, which is an error. With a single node, an edit counts as a new genesis.\n\n\
           Numbers keep every digit. `own` holds integers of any size, but fractions only as floats. If that would round a fraction, the \
           merge fails: pass `own_text`, the same genesis as JSON text. A fraction written in YAML is a float too, so give such a \
           part as JSON text.",

@@ -155,6 +155,9 @@ impl Restorer<'_> {
                     .map(|verb| Command::new(["systemctl", verb, "--", name.as_str()]));
                 return Ok(self.host.run_unrecorded(&commands)?);
             }
+            if unit.is_auto_restarted() && !is_reload {
+                return Ok(self.host.units(scope).restart_afresh(name, &mut unit.clone())?);
+            }
         }
         let run = Some(if is_reload { RunState::Reloaded } else { RunState::Restarted });
         Ok(self.converge_service(*manager, name, &DesiredUnit { run, ..DesiredUnit::default() })?)

@@ -115,12 +115,20 @@ pub(super) fn prepare_merge(
             None => Ok(()),
         };
     }
+    let ids = |genesis: &Json| item_ids(genesis, &args.merge, args.key.as_deref());
+    let items = ids(merged);
+    if numbers::parse(&copy).is_ok_and(|own| !ids(&own).is_subset(&items)) {
+        host.warn(format!(
+            "{} lacks items of this node's own genesis: is this node missing from `parts`?",
+            args.path.display()
+        ));
+    }
     let record = MergeRecord {
         merged: content_hash(merged_text),
         own: content_hash(&copy),
         merge: args.merge.clone(),
         key: args.key.clone(),
-        items: item_ids(merged, &args.merge, args.key.as_deref()),
+        items,
     };
     let text = serde_json::to_string(&record)
         .map_err(|e| ModuleError::failed(format!("cannot serialise the merge record: {e}")))?;
