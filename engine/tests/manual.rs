@@ -10,7 +10,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{launcher, replace_owner};
+use crate::support::{join_comments, launcher, replace_owner};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -191,7 +191,13 @@ fn run_console_block(sandbox: &mut Sandbox, lines: &[&str]) -> (String, String) 
         let (expected, next) = after.split_at(end);
         let output = sandbox.run(&line);
         let actual: Vec<&str> = output.trim_end().lines().collect();
-        if output_matches(&actual, expected) || sorted(&actual) == sorted(expected) {
+        let [joined_actual, joined_expected] =
+            [&actual[..], expected].map(|lines| join_comments(&lines.join("\n")));
+        let [joined_actual, joined_expected] =
+            [&joined_actual, &joined_expected].map(|text| Vec::from_iter(text.lines()));
+        if output_matches(&joined_actual, &joined_expected)
+            || sorted(&joined_actual) == sorted(&joined_expected)
+        {
             expected.iter().for_each(|line| writeln!(corrected, "{line}").unwrap());
         } else {
             actual.iter().for_each(|line| writeln!(corrected, "{}", line.trim_end()).unwrap());

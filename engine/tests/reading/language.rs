@@ -15,7 +15,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use crate::support::{launcher, replace_owner};
+use crate::support::{join_comments, launcher, replace_owner};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -261,7 +261,12 @@ fn plans_do_not_fail_for_what_they_cannot_know() {
             continue;
         }
         let diff = similar::TextDiff::from_lines(expected.as_str(), &actual);
-        assert!(actual == *expected, "{}:\n{}\n{output}", path.display(), diff.unified_diff());
+        assert!(
+            join_comments(&actual) == join_comments(expected),
+            "{}:\n{}\n{output}",
+            path.display(),
+            diff.unified_diff()
+        );
     }
 }
 

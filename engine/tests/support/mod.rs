@@ -44,10 +44,16 @@ pub(crate) fn replace_owner(owner: &str, output: &str) -> String {
             .trim()
             .to_owned()
     };
-    output.replace(
-        &format!("owner {}:{}", current_id("-un"), current_id("-gn")),
-        &format!("owner {owner}:{owner}"),
-    )
+    let (user, group) = (current_id("-un"), current_id("-gn"));
+    output
+        .replace(&format!("owner {user}:{group}"), &format!("owner {owner}:{owner}"))
+        .replace(&format!("owner {user}\n"), &format!("owner {owner}\n"))
+}
+
+/// Moves each task comment in a plan to the end of the previous line. Whether it fits there depends
+/// on the length of the current user's name.
+pub(crate) fn join_comments(plan: &str) -> String {
+    regex::Regex::new(r"\n +# ").unwrap().replace_all(plan, "  # ").into_owned()
 }
 
 impl SshServer {
