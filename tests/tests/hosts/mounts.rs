@@ -80,7 +80,7 @@ fn a_moved_bind_mount_is_pruned_and_keeps_its_data() {
 
 #[test]
 #[ignore = "needs test hosts"]
-fn refused_options_leave_a_tmpfs_mounted() {
+fn an_edited_task_does_not_destroy_the_files_in_a_tmpfs() {
     let fixture = HostFixture::new(&[]);
     let task = |options: &str| {
         format!(
@@ -89,9 +89,10 @@ fn refused_options_leave_a_tmpfs_mounted() {
     };
     fixture.converge(&task("size=8m"));
     fixture.sh("head -c 4M /dev/zero >/srv/data/file");
-    for options in ["size=1m", "size=8m,noatim"] {
-        fixture.engine(&["apply", "--yes"], &task(options)).expect_exit(3);
+    let bind = "- mount: {path: /srv/data, src: /opt, fstype: none, opts: bind, state: mounted}\n";
+    for edited in [&task("size=1m"), &task("size=8m,noatim"), bind] {
+        fixture.engine(&["apply", "--yes"], edited).expect_exit(3);
         let state = "wc -c </srv/data/file; awk '$2 == \"/srv/data\" {print $4}' /etc/fstab";
-        assert_eq!(fixture.sh(state), "4194304\nsize=8m", "{options}");
+        assert_eq!(fixture.sh(state), "4194304\nsize=8m", "{edited}");
     }
 }

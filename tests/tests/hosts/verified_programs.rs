@@ -200,3 +200,32 @@ fn a_service_follows_its_program_its_watched_files_and_its_install_section() {
     let ends = site.apply(&tasks("exit 0", "graphical.target")).expect_exit(0);
     assert!(ends.err.contains("exited right after it started"), "{}", ends.err);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_unit_on_a_used_host_runs_what_the_task_declares() {
+    let site = Site::new();
+    site.hosts.sh(
+        0,
+        "set -e; cd /opt; mkdir v1 v2; cp /bin/sleep v1; cp /bin/sleep v2; ln -s v1 current
+        printf '[Service]\\nExecStart=/bin/true\\n' >/etc/systemd/system/app.service
+        chmod 600 /etc/systemd/system/app.service",
+    );
+    let task = unit(json!({"ExecStart": "/opt/current/sleep infinity"}));
+    site.apply(&task).expect_exit(0);
+    assert_eq!(site.inspect("stat -c %a /etc/systemd/system/app.service"), "600\n");
+
+    let switch = json!({"file": {"path": "/opt/current", "src": "v2", "state": "link"}});
+    site.plan(&json!({"block": [switch, task]})).expect_exit(2);
+    site.engine(&["apply", "plan.json"]).expect_exit(0);
+    assert_eq!(site.inspect("readlink /proc/$pid/exe"), "/opt/v2/sleep\n");
+    site.plan(&task).expect_exit(0);
+
+    let mut shadowed = task.clone();
+    shadowed["systemd_unit"]["path"] = "/usr/lib/systemd/system".into();
+    expect_failure(&site.apply(&shadowed), "systemd uses /etc/systemd/system/app.service");
+
+    let mut reloaded = unit(json!({"ExecStart": "/bin/sleep 999", "ExecReload": "/bin/true"}));
+    reloaded["systemd_unit"]["state"] = "reloaded".into();
+    assert!(site.apply(&reloaded).expect_exit(0).err.contains("a reload does not apply"));
+}

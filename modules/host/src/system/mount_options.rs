@@ -48,6 +48,24 @@ pub(super) fn inactive_options<'a>(mounted: &ActiveMount, wanted: &'a str) -> Ve
     missing
 }
 
+/// Returns an option for the root of a tmpfs that differs. A remount accepts these and ignores them.
+pub(super) fn ignored_by_remount<'a>(mounted: &ActiveMount, wanted: &'a str) -> Option<&'a str> {
+    let differs = |option: &&str| {
+        let Some((name, value)) = option.split_once('=') else { return false };
+        // The kernel omits the defaults.
+        let default = match name {
+            "mode" => "1777",
+            "uid" | "gid" => "0",
+            _ => return false,
+        };
+        let mut reported = mounted.options.split(',').filter_map(|other| other.split_once('='));
+        let current =
+            reported.find(|(other, _)| *other == name).map_or(default, |(_, value)| value);
+        current.trim_start_matches('0') != value.trim_start_matches('0')
+    };
+    wanted.split(',').find(differs).filter(|_| mounted.fstype == "tmpfs")
+}
+
 /// Returns the last option that sets or clears `flag`.
 fn deciding_option<'a>(options: &'a str, flag: &str, opposites: &[&str]) -> Option<&'a str> {
     let implies = |option: &str| match option {
@@ -76,6 +94,15 @@ fn size_option(options: &str) -> Option<(&str, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_remount_ignores_a_new_mode_or_owner_of_a_tmpfs() {
+        let [path, source, fstype, options] =
+            ["/mnt", "tmpfs", "tmpfs", "rw,mode=755"].map(String::from);
+        let mounted = ActiveMount { path, source, fstype, options };
+        assert_eq!(ignored_by_remount(&mounted, "size=1m,mode=0755,uid=0"), None);
+        assert_eq!(ignored_by_remount(&mounted, "mode=0755,gid=5"), Some("gid=5"));
+    }
 
     #[test]
     fn options_that_are_not_in_force() {

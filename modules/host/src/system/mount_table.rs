@@ -31,6 +31,13 @@ pub(crate) fn mount_points() -> Vec<MountPoint> {
     parse(&read_mountinfo().unwrap_or_default())
 }
 
+/// Returns true if the file system at a mount point has another one, as with a bind mount.
+pub(super) fn is_mounted_elsewhere(path: &Path) -> bool {
+    let table = mount_points();
+    let device = table.iter().rfind(|mount| mount.path == path).map(|mount| mount.device);
+    table.iter().filter(|mount| Some(mount.device) == device).count() > 1
+}
+
 /// Reads the raw `mountinfo` of this thread, which may differ from its process's; falls back to the
 /// process's.
 pub(crate) fn read_mountinfo() -> std::io::Result<Vec<u8>> {

@@ -2,6 +2,7 @@
 
 use super::devices::Device;
 use super::mount_options;
+use super::mount_table::is_mounted_elsewhere;
 use crate::files::edit::lines;
 use crate::files::edit::lines::Lines;
 use crate::files::encoding;
@@ -261,6 +262,16 @@ impl Mounts<'_> {
             return self.remount_if_options_inactive(line, current);
         }
         self.require_source(line)?;
+        if let Some(current) = &current {
+            if is_other_source {
+                self.require_no_files_in_memory(current)?;
+            } else if let Some(option) = mount_options::ignored_by_remount(current, &line.options) {
+                self.host.warn(format!(
+                    "{option} takes effect only when {} is next mounted; to change it now, use `file`",
+                    line.path
+                ));
+            }
+        }
         if self.host.files().stat_followed(&path)?.is_none() {
             self.host.files().converge(
                 &path,
@@ -355,6 +366,23 @@ impl Mounts<'_> {
             }
             Some(_) => Ok(()),
         }
+    }
+
+    /// Fails if unmounting would destroy files.
+    fn require_no_files_in_memory(&mut self, mounted: &ActiveMount) -> Result<(), ModuleError> {
+        if !MEMORY_FS_TYPES.contains(&mounted.fstype.as_str())
+            || is_mounted_elsewhere(Path::new(&mounted.path))
+        {
+            return Ok(());
+        }
+        let Some(names) = self.host.files().summarise_entries(Path::new(&mounted.path))? else {
+            return Ok(());
+        };
+        let failure = Failure::new(format!(
+            "the {} at {} contains {names}, which replacing it would destroy",
+            mounted.fstype, mounted.path
+        ));
+        Err(self.host.defer_failure(failure.hint("to discard them, set `state: unmounted` first")))
     }
 
     /// Restores a mount that was unmounted for options that turned out to be invalid.

@@ -58,7 +58,7 @@ arguments! {
         /// The service manager to use: the system's, the current user's, or the global
         /// configuration for all users.
         scope: ManagerScope = ManagerScope::System,
-        /// The permissions of the unit file.
+        /// The permissions of the unit file. Defaults to 0644, but a private file stays private.
         mode: Option<Mode>,
     }
 }
@@ -85,6 +85,12 @@ module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (scope, name) = (args.scope.to_scope(), full_unit_name(&args.name));
+    if name.contains("@.") {
+        let failure = Failure::new(format!("{name} is a template, which cannot be started"));
+        return Err(failure
+            .hint("install it with `copy`, and manage its instances with `systemd`")
+            .into());
+    }
     let file = unit_directory(args, host).join(&name);
     if args.state == State::Absent {
         return remove_unit(&name, scope, file, host);
@@ -96,12 +102,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         installed => installed?,
     };
     check_file(args, &name, &file, &content, installed.as_deref(), host)?;
+    // A unit file may have been made private because its `Environment` has a secret.
+    let old = if installed.is_some() { host.files().stat_followed(&file)? } else { None };
+    let default_mode = Mode::Bits(old.map_or(0o644, |old| old.mode & 0o644));
     let has_stale_links = installed.is_some_and(|installed| {
         install_section(&String::from_utf8_lossy(&installed)) != install_section(&content)
     }) && host.units(scope).observe(&name)?.enabled() == Some(true);
     let desired = DesiredPath {
         entry: Some(Entry::File(Content::of(content.into_bytes()))),
-        mode: Some(args.mode.clone().unwrap_or(Mode::Bits(0o644))),
+        mode: Some(args.mode.clone().unwrap_or(default_mode)),
         ..DesiredPath::default()
     };
     let file_changed = host.files().converge(&file, &desired)?;
@@ -112,6 +121,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let enabled = DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() };
         units.daemon_reload_for_unit(&name, &enabled)?;
         unit = units.observe(&name)?;
+    }
+    require_loaded_from(&file, &unit, host)?;
+    if args.state == State::Reloaded && file_changed && unit.is_running() {
+        host.warn(format!("a reload does not apply the new file of {name}: restart it"));
     }
     if has_stale_links && args.enabled {
         let manager = if scope == Scope::User { "--user" } else { "--system" };
@@ -193,6 +206,19 @@ fn check_file(
         .into());
     }
     Ok(())
+}
+
+/// In an apply, fails if systemd has loaded the unit from another file, which takes precedence.
+fn require_loaded_from(file: &Path, unit: &Unit, host: &mut Host) -> Result<(), ModuleError> {
+    let loaded = unit.property("FragmentPath");
+    if !host.is_live() || loaded.is_empty() || unit.is_masked() {
+        return Ok(());
+    }
+    if host.files().resolve_symlinks(Path::new(loaded))? == host.files().resolve_symlinks(file)? {
+        return Ok(());
+    }
+    let failure = Failure::new(format!("systemd uses {loaded} instead of {}", file.display()));
+    Err(failure.hint("remove that file, or set `path` to its directory").into())
 }
 
 /// Returns the settings in a unit file's `[Install]` section, which only `systemctl enable` applies.

@@ -136,7 +136,11 @@ fn converge_state(
             backup = host.mounts().converge_fstab(fstab, entry, false, args.backup)?.1;
             let dir = PathBuf::from(&entry.path);
             // Keep any files that the mount was hiding.
-            if host.files().list(&dir).ok().flatten().is_some_and(|names| names.is_empty()) {
+            let is_link =
+                matches!(host.files().stat(&dir), Ok(Some(stat)) if stat.target.is_some());
+            if !is_link
+                && host.files().list(&dir).ok().flatten().is_some_and(|names| names.is_empty())
+            {
                 host.files().converge(
                     &dir,
                     &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },

@@ -333,7 +333,9 @@ impl Units<'_> {
             (clock(rustix::time::ClockId::Realtime), clock(rustix::time::ClockId::Monotonic));
         let started = now - uptime + started as f64 / 1e6;
         for file in files {
-            if self.changed_between(file, started, now, 0)? {
+            if self.changed_between(file, started, now, 0)?
+                || self.is_redirected_between(file, started, now)?
+            {
                 return Ok(Some(file.clone()));
             }
         }
@@ -345,6 +347,26 @@ impl Units<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// Returns true if a symlink on the way to a path, such as `current` in `/opt/current/app`, was
+    /// made between two Unix times, or is made by this plan.
+    fn is_redirected_between(
+        &mut self,
+        path: &Path,
+        from: f64,
+        to: f64,
+    ) -> Result<bool, ModuleError> {
+        let mut links = Vec::new();
+        self.host.files().resolve_recording_links(path, true, &mut links)?;
+        for (link, _) in links {
+            let is_planned = !self.host.is_live() && self.host.overlay.nodes.contains_key(&link);
+            let stat = self.host.files().stat_resolved(&link)?;
+            if is_planned || stat.is_some_and(|stat| (from..=to).contains(&stat.times.2)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns true if the ctime of a path, or of anything below it, lies between two Unix times,

@@ -5,7 +5,7 @@ mod numbers;
 mod own;
 
 use host::Host;
-use host::files::{Content, DesiredPath, Entry};
+use host::files::{Content, DesiredPath, Entry, Mode};
 use merge::{Merged, merge_parts};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -95,7 +95,15 @@ fn read_own_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
 
 /// Writes a file with the task's file attributes.
 fn write_file(args: &Args, host: &mut Host, path: &Path, text: Vec<u8>) -> Result<(), ModuleError> {
-    let desired = DesiredPath { entry: Some(Entry::File(Content::of(text))), ..args.desired() };
+    let mut desired = DesiredPath { entry: Some(Entry::File(Content::of(text))), ..args.desired() };
+    // A new copy must not reveal a private genesis.
+    if desired.mode.is_none()
+        && matches!(host.files().stat(path), Ok(None))
+        && let Ok(Some(original)) = host.files().stat_followed(&args.path)
+        && original.mode & 0o004 == 0
+    {
+        desired.mode = Some(Mode::Bits(0o600));
+    }
     host.files().converge(path, &desired).map(drop)
 }
 
@@ -360,6 +368,17 @@ mod tests {
             let own = json!({"path": "/scratch/g", "state": "own"});
             assert!(harness.expect_failure(&MODULE, own).contains("may be out of date"));
         }
+    }
+
+    #[test]
+    fn the_copy_of_a_private_genesis_is_private() {
+        use std::os::unix::fs::PermissionsExt;
+        let mut harness = ModuleHarness::new();
+        harness.write("g", part("a").to_string());
+        std::fs::set_permissions(harness.path("g"), PermissionsExt::from_mode(0o640)).unwrap();
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/g", "state": "own"}));
+        let mode = std::fs::metadata(harness.path("g.own")).unwrap().permissions().mode();
+        assert_eq!(mode & 0o777, 0o600);
     }
 
     #[test]
