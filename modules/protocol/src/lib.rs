@@ -8,6 +8,8 @@ pub mod hash_map;
 pub mod ledger;
 pub mod listing;
 pub mod messages;
+#[doc(hidden)]
+pub mod model;
 pub mod outcome;
 pub mod protection;
 pub mod review;

@@ -1,6 +1,7 @@
 //! Destructive changes, and the rules that protect resources from them.
 
 use crate::change::{Action, Change};
+use crate::model::kind::Kind;
 use crate::value::Value;
 use crate::wildcard::matches;
 use serde::{Deserialize, Serialize};
@@ -32,13 +33,9 @@ impl Destruction {
         kind: &str,
         fields: impl IntoIterator<Item = (&'a str, &'a Value, &'a Value)>,
     ) -> Option<Destruction> {
-        let replaces = |(name, before, after): (&str, &Value, &Value)| match (kind, name) {
-            (_, "recreated") | ("file system", "type") => true,
-            ("link", "state") => matches!(before.as_str(), Some("file" | "directory")),
-            (_, "state") => after.as_str() == Some("recreated"),
-            // Podman cannot change an option in place.
-            ("podman container" | "podman pod", _) => true,
-            _ => false,
+        let kind = Kind::of(kind);
+        let replaces = |(name, before, after): (&str, &Value, &Value)| {
+            kind.is_replaced_by(name, before, after)
         };
         match action {
             Action::Delete => Some(Destruction::Removal),
@@ -64,12 +61,12 @@ impl Destruction {
 
 /// Returns true for the resource kinds `file`, `directory` and `link`.
 pub fn is_path_kind(kind: &str) -> bool {
-    matches!(kind, "file" | "directory" | "link")
+    Kind::of(kind).is_path()
 }
 
 /// Returns the home directory that a change removes together with its user.
 pub fn removed_home(change: &Change) -> Option<&str> {
-    if change.action != Action::Delete || change.kind != "user" {
+    if change.action != Action::Delete || Kind::of(&change.kind) != Kind::User {
         return None;
     }
     change.fields.iter().find(|field| field.name == "home")?.before.as_str()
@@ -127,7 +124,7 @@ pub fn pattern_path(pattern: &str) -> Option<&str> {
 fn overlaps(pattern: &str, kind: &str, path: &str) -> bool {
     let (wanted, found) = (components(pattern), components(path));
     path.starts_with('/')
-        && (kind != "file" || found.len() >= wanted.len())
+        && (Kind::of(kind) != Kind::File || found.len() >= wanted.len())
         && wanted
             .iter()
             .zip(&found)

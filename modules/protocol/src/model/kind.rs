@@ -1,0 +1,237 @@
+//! The kinds of resources, and the properties on which decisions about them depend.
+
+mod table;
+
+use crate::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
+use crate::value::Value;
+pub use table::Kind;
+
+/// The field that any kind reports if its resource is removed and created again.
+pub const RECREATED_FIELD: &str = "recreated";
+
+/// What sort of thing a resource is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Class {
+    /// An entry in the file system, named by its path.
+    Path,
+    /// A process that a service manager starts.
+    Service,
+    /// Containers, which run from the moment that they are created.
+    Workload,
+    /// Something that happens and leaves no state to manage.
+    Event,
+    /// Any other lasting state.
+    State,
+}
+
+/// How a resource is observed, restored and removed once its task has run. The ledger, undo, prune
+/// and rollback dispatch on this.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mechanism {
+    /// Through the file system.
+    Path,
+    /// Through systemd.
+    Systemd,
+    /// Through init scripts, or launchd on macOS.
+    InitScript,
+    /// Through the user database.
+    User,
+    /// Through the group database.
+    Group,
+    /// Through the program `crontab`.
+    Crontab,
+    /// Through `/proc/sys`.
+    Sysctl,
+    /// Through the mount table.
+    Mount,
+    /// Through the system's package manager.
+    Package,
+    /// Through whichever firewall the host uses.
+    AnyFirewall,
+    /// Through all rules of iptables at once, since their order matters.
+    Iptables,
+    /// Through ufw's files.
+    Ufw,
+    /// Through firewalld's configuration.
+    Firewalld,
+    /// It can only be run again.
+    Command,
+    /// Only its module can observe and remove it, and nothing restores it.
+    Module,
+}
+
+/// The changes that replace a resource, besides those that report [`RECREATED_FIELD`] or the state
+/// of that name.
+#[derive(Debug, Clone, Copy)]
+enum Replacement {
+    None,
+    /// A change of this field.
+    Field(&'static str),
+    /// A change of any field but `state`.
+    AnyOption,
+    /// Taking the place of a file or directory.
+    OverContent,
+}
+
+/// One row of the table of kinds.
+#[derive(Debug, Clone, Copy)]
+struct Properties {
+    name: &'static str,
+    class: Class,
+    mechanism: Mechanism,
+    replacement: Replacement,
+    fields: &'static [&'static str],
+    /// Fields that only inform the reader of a plan.
+    informational_fields: &'static [&'static str],
+    /// True if further fields are named after options, keys or properties that the task chooses.
+    has_open_fields: bool,
+    is_always_declared: bool,
+    is_prone_to_side_effects: bool,
+}
+
+impl Properties {
+    const fn new(name: &'static str, fields: &'static [&'static str]) -> Properties {
+        Properties {
+            name,
+            class: Class::State,
+            mechanism: Mechanism::Module,
+            replacement: Replacement::None,
+            fields,
+            informational_fields: &[],
+            has_open_fields: false,
+            is_always_declared: false,
+            is_prone_to_side_effects: false,
+        }
+    }
+
+    const fn class(self, class: Class) -> Properties {
+        Properties { class, ..self }
+    }
+
+    const fn through(self, mechanism: Mechanism) -> Properties {
+        Properties { mechanism, ..self }
+    }
+
+    const fn path(self) -> Properties {
+        self.class(Class::Path).through(Mechanism::Path)
+    }
+
+    const fn replaced_by(self, replacement: Replacement) -> Properties {
+        Properties { replacement, ..self }
+    }
+
+    const fn counts_files(self) -> Properties {
+        Properties { informational_fields: &[FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD], ..self }
+    }
+
+    const fn open(self) -> Properties {
+        Properties { has_open_fields: true, ..self }
+    }
+
+    const fn always_declared(self) -> Properties {
+        Properties { is_always_declared: true, ..self }
+    }
+
+    const fn prone_to_side_effects(self) -> Properties {
+        Properties { is_prone_to_side_effects: true, ..self }
+    }
+}
+
+impl Kind {
+    /// Returns the kind's name in plans. It is empty for [`Kind::Other`].
+    pub const fn name(self) -> &'static str {
+        self.properties().name
+    }
+
+    /// Returns true for files, directories and links.
+    pub fn is_path(self) -> bool {
+        self.properties().class == Class::Path
+    }
+
+    /// Returns true for the services of systemd, init scripts and launchd.
+    pub fn is_service(self) -> bool {
+        self.properties().class == Class::Service
+    }
+
+    /// Returns true for containers and groups of them, which run as soon as they are created.
+    pub fn is_workload(self) -> bool {
+        self.properties().class == Class::Workload
+    }
+
+    /// Returns true for something that happens and leaves no state to manage, such as a command.
+    pub fn is_event(self) -> bool {
+        self.properties().class == Class::Event
+    }
+
+    /// Returns how resources of this kind are observed, restored and removed.
+    pub fn mechanism(self) -> Mechanism {
+        self.properties().mechanism
+    }
+
+    /// Returns true if a change of this kind may have this field.
+    pub fn has_field(self, field: &str) -> bool {
+        let properties = self.properties();
+        properties.has_open_fields
+            || properties.fields.contains(&field)
+            || properties.informational_fields.contains(&field)
+    }
+
+    /// Returns true if a saved plan is stale once this field's old value differs on the host.
+    pub fn old_value_matters(self, field: &str) -> bool {
+        !self.properties().informational_fields.contains(&field)
+    }
+
+    /// Returns true if this change of a field removes the resource and creates a new one.
+    pub fn is_replaced_by(self, field: &str, before: &Value, after: &Value) -> bool {
+        let is_state = field == "state";
+        let is_reported =
+            field == RECREATED_FIELD || is_state && after.as_str() == Some(RECREATED_FIELD);
+        is_reported
+            || match self.properties().replacement {
+                Replacement::None => false,
+                Replacement::Field(replacing) => field == replacing,
+                Replacement::AnyOption => !is_state,
+                Replacement::OverContent => {
+                    is_state
+                        && matches!(
+                            before.as_str().map(Kind::of),
+                            Some(Kind::File | Kind::Directory)
+                        )
+                }
+            }
+    }
+
+    /// Returns true if the module declares such resources in every successful run, and they belong
+    /// to whoever added them last.
+    pub fn is_always_declared(self) -> bool {
+        self.properties().is_always_declared
+    }
+
+    /// Returns true if commands and packages commonly change such resources, and they are quick to
+    /// inspect.
+    pub fn is_prone_to_side_effects(self) -> bool {
+        self.properties().is_prone_to_side_effects
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Kind;
+
+    #[test]
+    fn each_name_means_one_kind() {
+        for kind in Kind::ALL {
+            assert_eq!(Kind::of(kind.name()), *kind);
+        }
+        assert_eq!(Kind::of("Deployment"), Kind::Other);
+        assert_eq!(Kind::of(""), Kind::Other);
+    }
+
+    #[test]
+    fn file_counts_do_not_make_a_plan_stale() {
+        assert!(!Kind::Directory.old_value_matters("files"));
+        assert!(!Kind::User.old_value_matters("files (at least)"));
+        assert!(Kind::Directory.old_value_matters("mode"));
+        assert!(Kind::Other.old_value_matters("files"));
+    }
+}
