@@ -1,22 +1,18 @@
 //! Compares a saved plan with the current state. Only values that were unknown may differ.
 
-mod change;
+mod difference;
 mod guard;
+mod loader;
+mod precheck;
+mod tampering;
 mod task_review;
 
-use super::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask};
-pub(crate) use change::is_file_count;
-use change::{
-    creates_planned_parent, describe_change, field_differences, has_unknown_before_state,
-    has_unknown_version, is_package_install_or_update, only_sets_attributes_below, resource_label,
-};
+use super::{Plan, PlannedPlay, PlannedResult, PlannedTask};
 pub use guard::Confirm;
 pub use guard::{Guard, GuardedRun};
 use indexmap::IndexMap;
-use protocol::change::Action;
-use protocol::protection::is_path_kind as is_path;
-use protocol::value::UNKNOWN_PLACEHOLDER;
-use std::collections::VecDeque;
+use loader::Vintage;
+use protocol::model::format1;
 pub use task_review::ARGUMENTS_FIELD;
 pub use task_review::TaskReview;
 
@@ -120,9 +116,7 @@ struct Rules {
     checks_displayed_text: bool,
     /// True if the plan knew only some of the task's changes, so additional changes are allowed.
     is_partly_known: bool,
-    /// True if the saved plan is from a release that treated some values as known which are now
-    /// known only after apply. These are checked when their task runs.
-    is_legacy: bool,
+    vintage: Vintage,
 }
 
 /// Returns the differences between the saved and the new plan of a host. `resumes` is true if part
@@ -155,7 +149,7 @@ impl Comparison {
                 requires_all_changes: !resumes,
                 checks_displayed_text: compares_text,
                 is_partly_known: false,
-                is_legacy,
+                vintage: if is_legacy { Vintage::Legacy } else { Vintage::Current },
             },
         )
     }
@@ -193,7 +187,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         }
         if let Some(((_, planned), (_, current))) = expected.zip(found)
             && planned.delegate != current.delegate
-            && planned.delegate.as_deref() != Some(UNKNOWN_PLACEHOLDER)
+            && !has_unknown_delegate(planned)
             && !current.failed
         {
             let [planned, current] = [planned, current].map(|row| row.machine(host).to_owned());
@@ -211,7 +205,8 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         let expected = expected.map(|(_, row)| row);
         if is_unexpected_handled_failure(expected, found) {
             allows_unplanned_tasks = true;
-            unapplied_changes.extend(expected.iter().flat_map(|row| &row.changes));
+            let changes = expected.iter().flat_map(|row| &row.changes);
+            unapplied_changes.extend(changes.map(|change| rules.vintage.load_change(change)));
         }
         if found.failed && !expected.is_some_and(|row| row.failed) {
             let reason = found.reason.clone().unwrap_or_default();
@@ -237,7 +232,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
             ));
         } else if !(allows_unplanned_tasks && expected.is_none()) {
             deviations.extend(
-                differences(expected, found, rules, &unapplied_changes)
+                precheck::differences(expected, found, rules, &unapplied_changes)
                     .into_iter()
                     .map(|(what, expected, found)| deviation(host, task, what, expected, found)),
             );
@@ -304,6 +299,11 @@ fn deviation(
     }
 }
 
+/// Returns true if the machine that a task changes is known only after apply.
+fn has_unknown_delegate(row: &PlannedResult) -> bool {
+    row.delegate.as_deref().is_some_and(|name| format1::is_unknown(&name.into()))
+}
+
 /// Returns true for an include whose result was unknown at plan time, so its tasks are not in the
 /// plan.
 fn is_unknown_include(task: &PlannedTask, row: &PlannedResult) -> bool {
@@ -329,127 +329,6 @@ fn header_difference(
     let has_single_host = planned.hosts.len() == 1 && current.hosts.len() == 1;
     (has_single_host && planned.name != current.name)
         .then(|| ("the task's name", planned.name.clone(), current.name.clone()))
-}
-
-/// Returns the differences between a task's planned and found results as (resource, expected,
-/// found). The changes in `unapplied_changes`, planned for tasks that failed, may be made by this
-/// one.
-fn differences(
-    expected: Option<&PlannedResult>,
-    found: &PlannedResult,
-    rules: Rules,
-    unapplied_changes: &[&PlannedChange],
-) -> Vec<(String, String, String)> {
-    let no_differences = Vec::new();
-    let planned = match expected {
-        Some(row) if row.is_unknown() => return no_differences,
-        Some(row) => &row.changes,
-        None => &no_planned_changes(),
-    };
-    if found.is_unknown() {
-        if rules.is_legacy {
-            return no_differences;
-        }
-        let reason = found.reason.clone().unwrap_or_default();
-        return vec![(
-            "what the task depends on".into(),
-            "known".into(),
-            format!("{reason} (known after apply)"),
-        )];
-    }
-    let mut differences = Vec::new();
-    // Use a queue, because the changes are usually in the same order.
-    let mut unmatched: VecDeque<&PlannedChange> = found.changes.iter().collect();
-    // A newer version may depend on other packages.
-    let may_add_dependencies = planned.iter().any(has_unknown_version)
-        && found.changes.iter().any(is_package_install_or_update);
-    let is_allowed_dependency =
-        |change: &PlannedChange| may_add_dependencies && is_package_install_or_update(change);
-    for change in planned {
-        match find_matching_change(change, &unmatched).and_then(|index| unmatched.remove(index)) {
-            Some(found_change)
-                if found_change.action != change.action && !has_unknown_before_state(change) =>
-            {
-                differences.push((
-                    resource_label(change),
-                    describe_change(change),
-                    describe_change(found_change),
-                ))
-            }
-            Some(found_change) => {
-                differences.extend(field_differences(change, found_change, rules))
-            }
-            // Something earlier may already have made this change.
-            None if rules.requires_all_changes
-                && !has_unknown_before_state(change)
-                && !is_allowed_dependency(change) =>
-            {
-                differences.push((
-                    resource_label(change),
-                    describe_change(change),
-                    "no such change is needed".into(),
-                ))
-            }
-            None => {}
-        }
-    }
-    unmatched.retain(|found| {
-        !is_allowed_dependency(found)
-            && !planned.iter().any(|change| {
-                creates_planned_parent(change, found) || only_sets_attributes_below(change, found)
-            })
-    });
-    // If a failed task was ignored, a later one may make its change.
-    let is_same = |planned: &PlannedChange, found: &PlannedChange| {
-        (&planned.kind, &planned.name) == (&found.kind, &found.name)
-    };
-    unmatched.retain(|found| {
-        !unapplied_changes.iter().any(|planned| {
-            is_same(planned, found) && field_differences(planned, found, rules).is_empty()
-        })
-    });
-    if !rules.is_partly_known {
-        differences.extend(
-            unmatched.into_iter().map(|change| {
-                (resource_label(change), "no change".into(), describe_change(change))
-            }),
-        );
-    }
-    differences
-}
-
-/// Returns the index of the found change that corresponds to a planned one.
-fn find_matching_change(
-    planned: &PlannedChange,
-    found: &VecDeque<&PlannedChange>,
-) -> Option<usize> {
-    let is_same_resource = |candidate: &PlannedChange| {
-        (&planned.kind, &planned.name) == (&candidate.kind, &candidate.name)
-    };
-    if !has_unknown_before_state(planned) || planned.fields.is_empty() {
-        return found.iter().position(|candidate| is_same_resource(candidate));
-    }
-    // Some of a unit's changes may not be needed. For a file to be removed, the old content was
-    // unknown.
-    let shares_field = |candidate: &PlannedChange| {
-        candidate.fields.iter().any(|field| {
-            planned.fields.iter().any(|planned_field| planned_field.name == field.name)
-        })
-    };
-    let is_matching_removal = |candidate: &PlannedChange| {
-        let both_delete = planned.action == Action::Delete && candidate.action == Action::Delete;
-        both_delete
-            && is_path(&planned.kind)
-            && is_path(&candidate.kind)
-            && planned.name == candidate.name
-    };
-    found.iter().position(|candidate| {
-        is_same_resource(candidate) && shares_field(candidate) || is_matching_removal(candidate)
-    })
-}
-
-fn no_planned_changes() -> Vec<PlannedChange> {
-    Vec::new()
 }
 
 impl PlannedResult {

@@ -6,6 +6,7 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+mod review;
 
 pub use crate::{
     PlannedResult as Row, SerialBatch as Wave, UndeclaredResources as Left, field_diff as differs,

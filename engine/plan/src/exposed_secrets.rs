@@ -3,11 +3,11 @@
 
 use crate::compare::ARGUMENTS_FIELD;
 use crate::fingerprint::Fingerprinter;
-use crate::partial_match::matches_pattern;
 use crate::{Plan, PlannedChange};
 use language::url_passwords;
 use language::vault::REDACTED;
 use protocol::change::Change;
+use protocol::model::format1::read_text;
 use protocol::value::Value;
 
 /// Converts `saved`, whose fingerprints use `key`. `current` is a new plan of the same input.
@@ -44,7 +44,7 @@ fn is_same_query(
     };
     if saved.name.contains(REDACTED) {
         // The plan has no record of secret arguments.
-        return matches_pattern(&query_pattern(&current.name), &saved.name);
+        return read_text(&query_pattern(&current.name)).matches(&saved.name);
     }
     let sql = Value::str(&saved.name).into_secret();
     let change =

@@ -7,7 +7,9 @@
 pub use crate::event::Fingerprint;
 use host::review::{FINGERPRINT_BYTES, fingerprint};
 use language::files::checkout;
-use protocol::change::{Change, Field, OR_NEWER_SUFFIX};
+use protocol::change::{Change, Field};
+use protocol::model::format1::minimum_version;
+use protocol::model::kind::Kind;
 use protocol::value::Value;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 use std::collections::HashMap;
@@ -26,14 +28,6 @@ impl Fingerprint {
     pub(super) fn has_same_new_value(&self, other: &Fingerprint) -> bool {
         self.after == other.after || self.anywhere.is_some() && self.anywhere == other.anywhere
     }
-}
-
-/// Returns true if an attribute is a package version of the form "this or newer", so the exact
-/// version is known only after apply.
-pub(super) fn is_minimum_version(kind: &str, field: &str, after: &Value) -> bool {
-    kind == "package"
-        && field == "version"
-        && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER_SUFFIX))
 }
 
 /// Computes fingerprints with one plan's key.
@@ -105,8 +99,9 @@ impl Fingerprinter {
         };
         let fingerprint_fields = |change: &Change| {
             let after = |field: &Field| {
-                fingerprint_if_known(&field.after)
-                    .filter(|_| !is_minimum_version(&change.kind, &field.name, &field.after))
+                fingerprint_if_known(&field.after).filter(|_| {
+                    minimum_version(Kind::of(&change.kind), &field.name, &field.after).is_none()
+                })
             };
             change
                 .fields

@@ -14,7 +14,6 @@ pub mod event;
 mod exposed_secrets;
 pub mod fingerprint;
 mod loop_rows;
-mod partial_match;
 mod record;
 pub mod rules;
 pub mod saved;
@@ -30,6 +29,7 @@ use crate::event::{Changed, Status};
 use fingerprint::Fingerprint;
 use indexmap::IndexMap;
 use protocol::change::{Action, PartialContent};
+use protocol::model::kind::Kind;
 use protocol::value::Value;
 pub use record::{Recorder, field_diff};
 use serde::{Deserialize, Serialize};
@@ -232,7 +232,7 @@ impl PlannedChange {
         // set apart hosts that make the same change.
         self.fields.iter().filter(move |field| {
             field.name != compare::ARGUMENTS_FIELD
-                && !compare::is_file_count(self, field)
+                && Kind::of(&self.kind).old_value_matters(&field.name)
                 && (field.name != "state" || !is_obvious_state(field))
         })
     }

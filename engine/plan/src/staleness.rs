@@ -1,7 +1,7 @@
 //! Explains what has changed since a plan was created: which lines of a file, and why a host
 //! differs.
 
-use super::{Plan, PlannedField, PlannedResult};
+use super::{Plan, PlannedResult};
 use crate::event::Status;
 use similar::{ChangeTag, TextDiff};
 use std::collections::BTreeMap;
@@ -106,13 +106,13 @@ fn changed_lines(planned: &str, current: &str, common_side: CommonSide) -> Vec<S
 }
 
 /// Returns a message with up to `MAX_SHOWN_LINES` lines that have changed since the plan was
-/// created. Returns `None` if either attribute has no diff, or no line differs.
+/// created. Returns `None` if no line differs.
 pub(super) fn describe_changed_lines(
-    planned: &PlannedField,
-    current: &PlannedField,
+    planned_diff: &str,
+    current_diff: &str,
     common_side: CommonSide,
 ) -> Option<String> {
-    let mut lines = changed_lines(planned.diff.as_deref()?, current.diff.as_deref()?, common_side);
+    let mut lines = changed_lines(planned_diff, current_diff, common_side);
     let omitted_count = lines.len().saturating_sub(MAX_SHOWN_LINES);
     lines.truncate(MAX_SHOWN_LINES);
     if omitted_count > 0 {

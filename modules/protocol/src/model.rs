@@ -2,5 +2,12 @@
 //!
 //! It is not part of the released API, and may change in any release.
 
+mod change;
+pub mod format1;
 pub mod kind;
+pub mod partial;
+pub mod permit;
+pub mod planned;
 pub mod resource;
+pub mod task_permit;
+pub mod text;

@@ -1,6 +1,7 @@
 //! Enforces a reviewed plan during a run: looks up what each task may do, and records deviations.
 
-use super::task_review::Difference;
+use super::difference::Difference;
+use super::loader::Vintage;
 use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
 use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
@@ -163,7 +164,7 @@ impl Guard {
                     rows,
                     unreported.map_or(&[], Vec::as_slice),
                     &state.unapplied_changes,
-                    self.unreported.is_none(),
+                    if self.unreported.is_none() { Vintage::Legacy } else { Vintage::Current },
                 )
             },
         );

@@ -1,9 +1,9 @@
 //! Tests for `compare.rs`.
 
 use super::*;
-use crate::PlannedField;
 use crate::event::{Changed, Fingerprint, Status};
-use protocol::change::PartialContent;
+use crate::{PlannedChange, PlannedField};
+use protocol::change::{Action, PartialContent};
 use protocol::value::Value;
 
 /// Builds a planned field. A `before` of `?` or an `after` of `None` is unknown until apply.

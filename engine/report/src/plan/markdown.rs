@@ -12,6 +12,7 @@ use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use fit::Section;
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
+use protocol::model::format1;
 use std::fmt::Write;
 use terminal::escape::markdown::{code, escape_inline, escape_within_html, fenced_block};
 
@@ -205,7 +206,7 @@ fn render_task(
         String::new()
     };
     if row.is_unknown() && row.changes.is_empty() {
-        let subject = outline::split_reason(reason).0;
+        let subject = format1::split_reason(reason).0;
         let subject =
             if subject.is_empty() { String::new() } else { format!(" {}", code(subject)) };
         let _ = writeln!(out, "- {}{subject}{suffix}", escape_inline(&task.module));

@@ -10,6 +10,7 @@ use indexmap::{IndexMap, IndexSet};
 use plan::unified_diff::unified;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
+use protocol::model::format1::{is_unknown, split_reason};
 use protocol::value::Value;
 use protocol::withheld::NOT_SHOWN;
 use std::borrow::Cow;
@@ -24,8 +25,6 @@ const TRUNCATE_ABOVE: usize = 200;
 const SHOWN_WHEN_TRUNCATED: usize = 20;
 /// Longer values get their own line.
 pub(crate) const MAX_INLINE_CHARS: usize = 60;
-/// The placeholder for a value that a plan cannot know.
-const KNOWN_AFTER_APPLY: &str = "(known after apply)";
 
 /// A task's rendered result on one host. Summaries are equal if they render the same.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -403,20 +402,6 @@ fn common_directory(plan: &Plan) -> &str {
     common.filter(|directory| directory.len() > 1).unwrap_or_default()
 }
 
-/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
-/// the general cause that other rows may share.
-pub(crate) fn split_reason(reason: &str) -> (&str, &str) {
-    // Plans saved by older versions use the wording "may be made by" and "comes first".
-    if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by "))
-    {
-        return (&reason[..at], &reason[at + 1..]);
-    }
-    let pending_reason = reason
-        .strip_suffix(')')
-        .filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
-    pending_reason.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
-}
-
 /// One entry in the list of a task's changes on a host.
 pub(crate) enum Entry<'a> {
     /// A resource.
@@ -538,7 +523,7 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
         }
         Action::Delete => (None, format_value(&field.before)),
         _ if field.after.as_str() == Some(NOT_SHOWN) => (None, NOT_SHOWN.to_owned()),
-        Action::Update if !is_unknown_value(&field.before) => {
+        Action::Update if !is_unknown(&field.before) => {
             (Some(format_value(&field.before)), format_value(&field.after))
         }
         _ => (None, format_value(&field.after)),
@@ -561,7 +546,7 @@ pub(crate) fn field_diff(field: &PlannedField) -> Option<Cow<'_, str>> {
         }
         _ => None,
     };
-    let before = if is_unknown_value(&field.before) { &Value::Null } else { &field.before };
+    let before = if is_unknown(&field.before) { &Value::Null } else { &field.before };
     if !is_long(before) && !is_long(&field.after) {
         return None;
     }
@@ -590,19 +575,13 @@ pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
     let is_partial = field.partial == Some(PartialContent::Lines);
     if field.name != "content"
         || is_partial
-        || is_unknown_value(&field.after)
+        || is_unknown(&field.after)
         || matches!(field.after.as_str(), Some(AS_DECLARED | NOT_SHOWN | plan::HIDDEN_CHANGE))
     {
         return None;
     }
-    let before =
-        if is_unknown_value(&field.before) { String::new() } else { line('-', &field.before)? };
+    let before = if is_unknown(&field.before) { String::new() } else { line('-', &field.before)? };
     Some(before + &line('+', &field.after)?).filter(|text| !text.is_empty())
-}
-
-/// Returns true if a value is unknown until apply.
-pub(crate) fn is_unknown_value(value: &Value) -> bool {
-    matches!(value, Value::Unknown(_)) || value.as_str() == Some(KNOWN_AFTER_APPLY)
 }
 
 #[cfg(test)]

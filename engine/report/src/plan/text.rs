@@ -11,6 +11,7 @@ use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
+use protocol::model::format1;
 use std::fmt::Write;
 use terminal::paint::{Paint, terminal_width};
 use terminal::plural::pluralize;
@@ -328,7 +329,7 @@ fn render_task<'a>(
         return writer.out;
     }
     if row.is_unknown() && row.changes.is_empty() {
-        let subject = outline::split_reason(row.reason.as_deref().unwrap_or_default()).0;
+        let subject = format1::split_reason(row.reason.as_deref().unwrap_or_default()).0;
         let line = writer.begin_line(Action::Run, &format!("{} {}", task.module, subject));
         writer.end_line(line);
     }

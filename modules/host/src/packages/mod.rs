@@ -18,8 +18,9 @@ pub use apt::{AptOptions, RetryPolicy, UpgradeMode};
 pub use dnf::DnfOptions;
 pub use dpkg::installed_files;
 pub use other_managers::PackageManagerCli;
-use protocol::change::{Action, Change, OR_NEWER_SUFFIX, PACKAGE_LISTS};
+use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::messages::{PackageFiles, ReviewedPackages};
+use protocol::model::planned::PlannedValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 pub use released::Waiting;
@@ -137,7 +138,7 @@ impl PackageStep {
             _ => Action::Update,
         };
         let after = match &self.after {
-            Some(oldest) if self.unknown => Value::from(format!("{oldest}{OR_NEWER_SUFFIX}")),
+            Some(oldest) if self.unknown => PlannedValue::MinimumVersion(oldest.clone()).to_value(),
             _ if self.unknown => self.unknown_version(),
             after => after.clone().into(),
         };

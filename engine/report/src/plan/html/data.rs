@@ -10,6 +10,7 @@ use crate::plan::text::format_hosts_abbreviated;
 use indexmap::IndexSet;
 use plan::{PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::Action;
+use protocol::model::format1;
 use protocol::value::Value;
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
@@ -264,7 +265,7 @@ fn build_rows<'a>(
 ) -> Vec<Line<'a>> {
     let (subject, why) = match &row.reason {
         // Split off the general cause, which becomes a heading shared by many rows.
-        Some(reason) if row.is_unknown() => outline::split_reason(reason),
+        Some(reason) if row.is_unknown() => format1::split_reason(reason),
         reason => ("", reason.as_deref().unwrap_or_default()),
     };
     let subject =
@@ -339,7 +340,7 @@ fn build_attribute<'a>(
         },
         None => {
             let before =
-                if outline::is_unknown_value(&field.before) { None } else { value(&field.before) };
+                if format1::is_unknown(&field.before) { None } else { value(&field.before) };
             Attribute { name: &field.name, before, after: value(&field.after), diff_index: None }
         }
     }

@@ -167,22 +167,6 @@ fn host_name_does_not_prevent_grouping() {
 }
 
 #[test]
-fn shared_reasons_are_split_from_their_subject() {
-    for (reason, expected) in [
-        ("/etc/x may be made by the package x", ("/etc/x", "may be made by the package x")),
-        (
-            "the unit x.service (the package x comes first)",
-            ("the unit x.service", "the package x comes first"),
-        ),
-        ("/etc/x may be created by `x`", ("/etc/x", "may be created by `x`")),
-        ("the group x (`x` is still pending)", ("the group x", "`x` is still pending")),
-        ("depends on r.stdout", ("", "depends on r.stdout")),
-    ] {
-        assert_eq!(split_reason(reason), expected);
-    }
-}
-
-#[test]
 fn absolute_paths_are_shown_relative_to_the_project() {
     let plan = |places: &[&str]| {
         let task = |location: &&str| PlannedTask {

@@ -1,82 +1,58 @@
-//! Matches a text against the part that a plan shows: either the lines that a task ensures, or
+//! Matches a text against the part that a plan knew: either the lines that a task ensures, or
 //! everything except some values.
 
-use language::vault::REDACTED;
-use protocol::value::UNKNOWN_PLACEHOLDER;
-use protocol::withheld::NOT_SHOWN;
+use super::planned::{Attribute, PlannedValue};
+use super::text::{Gap, Text};
+use crate::change::PartialContent;
+use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 
-/// A text with placeholders, stored as the literal parts between them. A placeholder on its own
-/// line may also match no lines.
-struct TextPattern<'t> {
-    first: &'t str,
-    /// The literal part after each placeholder, and whether it starts a line.
-    rest: Vec<(&'t str, bool)>,
+/// The known part of a text whose full content is known only after apply.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum KnownPart {
+    /// A single line with gaps.
+    Line(Text),
+    /// The changed parts of a longer text, with gaps in their new lines.
+    Hunks(Vec<Hunk<Text>>),
+    /// The lines that a task ensures, whatever else the text contains.
+    Lines(Vec<Text>),
+    /// A description of an edit in words. It does not restrict the text.
+    Edit(String),
 }
 
-impl<'t> TextPattern<'t> {
-    /// Splits a text that a plan shows at its placeholders for unknown and redacted values.
-    fn parse(pattern: &'t str) -> TextPattern<'t> {
-        let mut parts = Vec::new();
-        let mut remaining = pattern;
-        while let Some((at, placeholder)) = [UNKNOWN_PLACEHOLDER, REDACTED, NOT_SHOWN]
-            .into_iter()
-            .filter_map(|placeholder| Some((remaining.find(placeholder)?, placeholder)))
-            .min()
-        {
-            parts.push(&remaining[..at]);
-            remaining = &remaining[at + placeholder.len()..];
+impl KnownPart {
+    /// Returns whether the whole text is known apart from gaps, or only some lines.
+    pub fn extent(&self) -> PartialContent {
+        match self {
+            KnownPart::Line(_) | KnownPart::Hunks(_) => PartialContent::Gaps,
+            KnownPart::Lines(_) | KnownPart::Edit(_) => PartialContent::Lines,
         }
-        parts.push(remaining);
-        let first = parts.remove(0);
-        let mut before = Some(first);
-        let rest = parts.into_iter().map(|part| {
-            // True if the placeholder is preceded only by whitespace on its line.
-            let is_alone_on_line = before
-                .is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
-            let after_newline = part.strip_prefix('\n').filter(|_| is_alone_on_line);
-            before = Some(part).filter(|part| part.contains('\n'));
-            after_newline.map_or((part, false), |part| (part, true))
-        });
-        TextPattern { first, rest: rest.collect() }
+    }
+
+    /// Returns true unless the new value of `actual` contradicts this part. Hidden content cannot.
+    pub(super) fn is_part_of(&self, actual: &Attribute) -> bool {
+        match (self, &actual.diff, &actual.after) {
+            (KnownPart::Hunks(hunks), Some(diff), _) => produces_planned_text(hunks, diff),
+            (KnownPart::Lines(lines), Some(diff), _) => adds_only_planned_lines(lines, diff),
+            (KnownPart::Line(line), None, PlannedValue::Known { value, .. }) => {
+                value.as_str().is_none_or(|text| line.matches(text))
+            }
+            _ => true,
+        }
     }
 }
 
-/// Returns true if `text` matches `pattern`, in which each placeholder for an unknown or redacted
-/// value matches any text.
-pub(super) fn matches_pattern(pattern: &str, text: &str) -> bool {
-    let TextPattern { first, rest } = TextPattern::parse(pattern);
-    let Some((last, middle_parts)) = rest.split_last() else { return pattern == text };
-    let Some(mut remaining) = text.strip_prefix(first) else { return false };
-    // A part that starts a line may be preceded only by whitespace.
-    let is_valid_position = |remaining: &str, at: usize, starts_line: bool| {
-        !starts_line || remaining[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty()
-    };
-    for (part, starts_line) in middle_parts {
-        let Some((at, _)) = remaining
-            .match_indices(part)
-            .find(|(at, _)| is_valid_position(remaining, *at, *starts_line))
-        else {
-            return false;
-        };
-        remaining = &remaining[at + part.len()..];
-    }
-    remaining.ends_with(last.0)
-        && is_valid_position(remaining, remaining.len() - last.0.len(), last.1)
-}
-
-/// Returns true if the diff `current` produces the same text as the diff `planned`, with any values
-/// for the placeholders, and changes no lines outside the planned hunks.
-pub(super) fn produces_planned_text(planned: &str, current: &str) -> bool {
-    if planned.starts_with("@@ -0,0 ") && !current.starts_with("@@ -0,0 ") {
+/// Returns true if the diff `current` produces the same text as the `planned` hunks, with any
+/// values in the gaps, and changes no lines outside the planned hunks.
+fn produces_planned_text(planned: &[Hunk<Text>], current: &str) -> bool {
+    if let [Hunk { from: 0, old, new }] = planned
+        && old.is_empty()
+        && !current.starts_with("@@ -0,0 ")
+    {
         // The old content was unknown, so everything shown now must be part of what the plan shows.
-        let planned_lines: Vec<&str> =
-            hunks(planned).into_iter().flat_map(|hunk| hunk.new).collect();
-        return hunks(current)
-            .iter()
-            .all(|hunk| matches_consecutive_lines(&planned_lines, &hunk.new));
+        return hunks(current).iter().all(|hunk| matches_consecutive_lines(new, &hunk.new));
     }
-    let (planned, mut changes) = (hunks(planned), changes(current));
+    let mut changes = changes(current);
     let all_hunks_match = planned.iter().all(|hunk| {
         let end = hunk.from + hunk.old.len();
         let is_in_hunk = |change: &LineChange<'_>| {
@@ -84,40 +60,42 @@ pub(super) fn produces_planned_text(planned: &str, current: &str) -> bool {
         };
         let (mut text, mut at) = (String::new(), hunk.from);
         for change in changes.extract_if(.., |change| is_in_hunk(change)) {
-            text.extend(hunk.old[at - hunk.from..change.from - hunk.from].iter().copied());
+            text.extend(
+                hunk.old[at - hunk.from..change.from - hunk.from].iter().map(String::as_str),
+            );
             text.extend(change.new);
             at = change.from + change.removed_count;
         }
-        text.extend(hunk.old[at - hunk.from..].iter().copied());
-        matches_pattern(&hunk.new.concat(), &text)
+        text.extend(hunk.old[at - hunk.from..].iter().map(String::as_str));
+        Text::concat(&hunk.new).matches(&text)
     });
     all_hunks_match && changes.is_empty()
 }
 
-/// Returns true if `lines` match a consecutive run of `patterns`: lines whose placeholders match
-/// any text.
-fn matches_consecutive_lines(patterns: &[&str], lines: &[&str]) -> bool {
+/// Returns true if `lines` match a consecutive run of `patterns`.
+fn matches_consecutive_lines(patterns: &[Text], lines: &[&str]) -> bool {
     let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };
     let matching_indices = |line: &str| {
         patterns
             .iter()
             .enumerate()
-            .filter(move |(_, shown)| matches_pattern(shown, line))
+            .filter(move |(_, shown)| shown.matches(line))
             .map(|(at, _)| at)
             .collect::<Vec<_>>()
     };
     let (starts, ends, text) = (matching_indices(first), matching_indices(last), lines.concat());
     starts.iter().any(|from| {
-        ends.iter().any(|to| from <= to && matches_pattern(&patterns[*from..=*to].concat(), &text))
+        ends.iter().any(|to| from <= to && Text::concat(&patterns[*from..=*to]).matches(&text))
     })
 }
 
-/// A diff hunk: its old and new lines, and the number of lines before it in the old text.
-#[derive(Default)]
-struct Hunk<'d> {
-    from: usize,
-    old: Vec<&'d str>,
-    new: Vec<&'d str>,
+/// A hunk of a diff.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Hunk<Line> {
+    /// The number of lines before it in the old text.
+    pub(super) from: usize,
+    pub(super) old: Vec<String>,
+    pub(super) new: Vec<Line>,
 }
 
 /// New lines that replace `removed_count` old lines, starting after the first `from` lines of the
@@ -137,17 +115,18 @@ fn lines_before(header: &str) -> Option<usize> {
     Some(if count == "0" { from } else { from.saturating_sub(1) })
 }
 
-fn hunks(diff: &str) -> Vec<Hunk<'_>> {
-    let mut hunks: Vec<Hunk<'_>> = Vec::new();
+/// Parses a unified diff.
+pub(super) fn hunks(diff: &str) -> Vec<Hunk<&str>> {
+    let mut hunks: Vec<Hunk<&str>> = Vec::new();
     for line in diff.split_inclusive('\n') {
         if let Some(from) = lines_before(line) {
-            hunks.push(Hunk { from, ..Hunk::default() });
+            hunks.push(Hunk { from, old: Vec::new(), new: Vec::new() });
             continue;
         }
         let Some(hunk) = hunks.last_mut() else { continue };
         let text = line.get(1..).unwrap_or_default();
         if line.starts_with([' ', '-']) {
-            hunk.old.push(text);
+            hunk.old.push(text.to_owned());
         }
         if line.starts_with([' ', '+']) {
             hunk.new.push(text);
@@ -182,14 +161,13 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
     changes
 }
 
-/// Returns true if every line that the diff `current` adds is shown in the diff `planned`. Extra
+/// Returns true if every line that the diff `current` adds is among the `planned` ones. Extra
 /// blank lines are allowed, and a replaced line may keep some of its words.
-pub(super) fn adds_only_planned_lines(planned: &str, current: &str) -> bool {
-    let shown_lines: Vec<&str> =
-        planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
-    let planned_lines: HashSet<&str> = shown_lines.iter().copied().collect();
-    let lines_with_placeholders: Vec<&str> =
-        shown_lines.iter().copied().filter(|line| line.contains(UNKNOWN_PLACEHOLDER)).collect();
+fn adds_only_planned_lines(planned: &[Text], current: &str) -> bool {
+    let shown_lines: Vec<String> = planned.iter().map(Text::to_string).collect();
+    let planned_lines: HashSet<&str> = shown_lines.iter().map(String::as_str).collect();
+    let lines_with_gaps: Vec<&Text> =
+        planned.iter().filter(|line| line.has(Gap::Unknown)).collect();
     let removed_line_words: Vec<HashSet<&str>> = current
         .lines()
         .filter_map(|line| line.strip_prefix('-'))
@@ -217,11 +195,11 @@ pub(super) fn adds_only_planned_lines(planned: &str, current: &str) -> bool {
         for at in (0..new.len()).rev() {
             let mut ends = (at + 1..=new.len()).filter(|end| suffix_matches[*end]);
             suffix_matches[at] = suffix_matches[at + 1] && is_known(new[at])
-                || !lines_with_placeholders.is_empty()
+                || !lines_with_gaps.is_empty()
                     && ends.any(|end| {
-                        lines_with_placeholders
+                        lines_with_gaps
                             .iter()
-                            .any(|pattern| matches_pattern(pattern, &new[at..end].join("\n")))
+                            .any(|pattern| pattern.matches(&new[at..end].join("\n")))
                     });
         }
         suffix_matches[0]
@@ -236,28 +214,34 @@ fn words(line: &str) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::unified_diff::unified;
+    use crate::model::format1::read_known_part;
+    use crate::value::Value;
 
-    #[test]
-    fn only_unknown_values_may_differ() {
-        for (shown, text, expected) in [
-            ("a = 1", "a = 1", true),
-            ("a = 1", "a = 12", false),
-            ("a = (known after apply)", "a = 12", true),
-            ("a = (known after apply);", "a = 12; b;", true),
-            ("a = (known after apply);", "a = 12", false),
-            ("(known after apply)/(known after apply)/x", "1/2/x", true),
-            ("(known after apply)/b/(known after apply)/x", "1/2/x", false),
-            ("ab(known after apply)ba", "aba", false),
-            ("a\n(known after apply)\nb\n", "a\nb\n", true),
-            ("a\n(known after apply)\nb\n", "a\nx\ny\nb\n", true),
-            ("a\n(known after apply)\nb\n", "a\n#b\n", false),
-            ("a\n(known after apply)\nb\n", "a\nx\n", false),
-            ("a = (known after apply)\nb\n", "a = b\n", false),
-            ("a = (sensitive), b = (known after apply).", "a = 1, b = 2.", true),
-        ] {
-            assert_eq!(matches_pattern(shown, text), expected, "{shown}: {text}");
-        }
+    fn unified(before: &str, after: &str) -> String {
+        let [before, after] =
+            [before, after].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
+        let diff =
+            similar::TextDiff::configure().newline_terminated(true).diff_slices(&before, &after);
+        diff.unified_diff().to_string()
+    }
+
+    fn is_part_of(extent: PartialContent, planned: &str, current: &str) -> bool {
+        let value = PlannedValue::Known { value: Value::Null, fingerprint: None };
+        let actual = Attribute {
+            name: "content".into(),
+            before: value.clone(),
+            after: value,
+            diff: Some(current.into()),
+        };
+        read_known_part(extent, &Value::Null, Some(planned)).is_part_of(&actual)
+    }
+
+    fn produces_planned_text(planned: &str, current: &str) -> bool {
+        is_part_of(PartialContent::Gaps, planned, current)
+    }
+
+    fn adds_only_planned_lines(planned: &str, current: &str) -> bool {
+        is_part_of(PartialContent::Lines, planned, current)
     }
 
     #[test]

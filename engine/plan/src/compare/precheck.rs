@@ -1,0 +1,128 @@
+//! Compares the changes of one task in a saved plan with those in a new plan.
+//!
+//! Besides being permitted, each change must be found as often as it was planned, and be displayed
+//! as it would be applied.
+
+use super::difference::{self, Difference};
+use super::loader::Vintage;
+use super::{Rules, tampering};
+use crate::{PlannedChange, PlannedResult};
+use protocol::model::permit::{Verdict, check};
+use protocol::model::planned::{Attribute, ResourceChange};
+use std::collections::VecDeque;
+
+/// A change in its stored form and in the model.
+struct Loaded<'p> {
+    stored: &'p PlannedChange,
+    change: ResourceChange,
+}
+
+/// Returns the differences between a task's planned and found results. The changes in
+/// `unapplied_changes`, planned for tasks that failed, may be made by this one.
+pub(super) fn differences(
+    expected: Option<&PlannedResult>,
+    found: &PlannedResult,
+    rules: Rules,
+    unapplied_changes: &[ResourceChange],
+) -> Vec<Difference> {
+    if expected.is_some_and(PlannedResult::is_unknown) {
+        return Vec::new();
+    }
+    if found.is_unknown() {
+        if rules.vintage == Vintage::Legacy {
+            return Vec::new();
+        }
+        let reason = format!("{} (known after apply)", found.reason.as_deref().unwrap_or_default());
+        return vec![("what the task depends on".into(), "known".into(), reason)];
+    }
+    let planned: Vec<_> = expected.into_iter().flat_map(|row| load(row, rules.vintage)).collect();
+    // Use a queue, because the changes are usually in the same order.
+    let mut unmatched: VecDeque<_> = load(found, Vintage::Current).collect();
+    // A newer version may no longer depend on a planned package.
+    let may_drop_packages = planned.iter().any(|planned| planned.change.has_open_version())
+        && unmatched.iter().any(|found| found.change.installs_package());
+    let mut differences = Vec::new();
+    for planned in &planned {
+        let index = unmatched.iter().position(|found| corresponds(planned, &found.change));
+        if let Some(found) = index.and_then(|index| unmatched.remove(index)) {
+            differences.extend(pair_differences(planned, &found, rules));
+        } else if rules.requires_all_changes
+            && !planned.change.is_unknown_before()
+            && !(may_drop_packages && planned.change.installs_package())
+        {
+            differences.push(difference::missing_change(&planned.change));
+        }
+    }
+    let is_allowed = |found: &ResourceChange| {
+        rules.is_partly_known
+            || planned
+                .iter()
+                .any(|planned| matches!(check(&planned.change, found), Verdict::Implied))
+            || unapplied_changes.iter().any(|planned| check(planned, found).is_allowed())
+    };
+    let unplanned = unmatched.iter().map(|found| &found.change).filter(|found| !is_allowed(found));
+    differences.extend(unplanned.map(difference::unplanned_change));
+    differences
+}
+
+fn load(row: &PlannedResult, vintage: Vintage) -> impl Iterator<Item = Loaded<'_>> {
+    row.changes.iter().map(move |stored| Loaded { stored, change: vintage.load_change(stored) })
+}
+
+/// Returns true if `found` is the counterpart of a planned change, whether or not it is permitted.
+fn corresponds(Loaded { stored, change: planned }: &Loaded<'_>, found: &ResourceChange) -> bool {
+    if planned.resource.name != found.resource.name {
+        return false;
+    }
+    if planned.resource != found.resource {
+        return matches!(check(planned, found), Verdict::Permitted | Verdict::Differs(_));
+    }
+    // A unit has one change per attribute, and some of them may not be needed.
+    !planned.is_unknown_before()
+        || stored.fields.is_empty()
+        || planned.action == protocol::change::Action::Delete && found.action == planned.action
+        || found.attributes.iter().any(|attribute| planned.attribute(&attribute.name).is_some())
+}
+
+fn pair_differences(planned: &Loaded<'_>, found: &Loaded<'_>, rules: Rules) -> Vec<Difference> {
+    // These are checked when their task runs.
+    let is_deferred = |actual: &Attribute| {
+        rules.vintage == Vintage::Legacy
+            && rules.checks_displayed_text
+            && !(actual.before.is_complete() && actual.after.is_complete())
+            && planned.change.attribute(&actual.name).is_some()
+    };
+    let mut verdict = check(&planned.change, &found.change);
+    let mut mismatched = Vec::new();
+    match &mut verdict {
+        Verdict::Differs(mismatches) => {
+            mismatched.extend(mismatches.iter().map(|mismatch| mismatch.actual.name.as_str()));
+            mismatches.retain(|mismatch| !is_deferred(mismatch.actual));
+        }
+        Verdict::Permitted | Verdict::Implied => {}
+        Verdict::OtherAction | Verdict::Unrelated => {
+            return difference::of_verdict(&planned.change, &found.change, &verdict);
+        }
+    }
+    let mut differences = difference::of_verdict(&planned.change, &found.change, &verdict);
+    let kind = planned.change.resource.kind();
+    let fields = planned.stored.fields.iter().zip(&planned.change.attributes);
+    for (field, attribute) in fields.filter(|(field, _)| kind.old_value_matters(&field.name)) {
+        let mut found_fields = found.stored.fields.iter().zip(&found.change.attributes);
+        match found_fields.find(|(other, _)| other.name == field.name) {
+            None if rules.requires_all_changes && attribute.before.is_complete() => {
+                differences.push(difference::missing_attribute(&planned.change, attribute));
+            }
+            Some((found_field, actual))
+                if rules.checks_displayed_text
+                    && !mismatched.contains(&field.name.as_str())
+                    && !(is_deferred(actual) && field.seal != found_field.seal)
+                    && tampering::is_edited(field, attribute, found_field) =>
+            {
+                differences.push(difference::edited_attribute(&planned.change, &field.name));
+            }
+            _ => {}
+        }
+    }
+    differences
+}

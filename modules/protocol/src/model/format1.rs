@@ -1,0 +1,144 @@
+//! Planned values in their released form, as `Change` and version 1 of the saved plan hold them.
+//!
+//! That form cannot change, and has only JSON values. A gap, a minimum version or a described edit
+//! is therefore written into a string. This file reads those strings, so that no other code has to.
+
+use super::kind::Kind;
+use super::partial::{Hunk, KnownPart, hunks};
+use super::planned::{Fingerprint, PlannedValue};
+use super::text::{Gap, Text};
+use crate::change::{Field, OR_NEWER_SUFFIX, PartialContent};
+use crate::value::{UNKNOWN_PLACEHOLDER, Value};
+
+/// Reads a text in which placeholders mark the gaps.
+pub fn read_text(written: &str) -> Text {
+    const GAPS: [Gap; 3] = [Gap::Unknown, Gap::Secret, Gap::Withheld];
+    let (mut text, mut start) = (Text::default(), 0);
+    // Every placeholder has exactly one opening parenthesis, at its start.
+    for (at, _) in written.match_indices('(') {
+        if let Some(gap) = GAPS.into_iter().find(|gap| written[at..].starts_with(gap.placeholder()))
+        {
+            text.push_str(&written[start..at]);
+            text.push_gap(gap);
+            start = at + gap.placeholder().len();
+        }
+    }
+    text.push_str(&written[start..]);
+    text
+}
+
+/// Reads the name of a resource. Returns `None` unless a part of it is unknown or secret.
+pub fn read_name_pattern(name: &str) -> Option<Text> {
+    Some(read_text(name)).filter(|text| text.has(Gap::Unknown) || text.has(Gap::Secret))
+}
+
+/// Returns true if a value as a whole is known only after apply.
+pub fn is_unknown(value: &Value) -> bool {
+    matches!(value, Value::Unknown(_)) || value.as_str() == Some(UNKNOWN_PLACEHOLDER)
+}
+
+/// Returns the oldest version that a package can get, if the exact one is known only after apply.
+pub fn minimum_version<'v>(kind: Kind, attribute: &str, after: &'v Value) -> Option<&'v str> {
+    let is_version = kind == Kind::Package && attribute == "version";
+    after.as_str().filter(|_| is_version)?.strip_suffix(OR_NEWER_SUFFIX)
+}
+
+/// Returns true if an attribute describes an edit in words. Lines of content end with a newline.
+pub fn is_described_edit(field: &Field) -> bool {
+    field.partial == Some(PartialContent::Lines)
+        && matches!(field.after.disclosed(), Value::Str(text) if !text.ends_with('\n'))
+}
+
+/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
+/// the general cause that other results may share.
+pub fn split_reason(reason: &str) -> (&str, &str) {
+    // Plans saved by older versions use the wording "may be made by" and "comes first".
+    if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by "))
+    {
+        return (&reason[..at], &reason[at + 1..]);
+    }
+    let pending_reason = reason
+        .strip_suffix(')')
+        .filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
+    pending_reason.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
+}
+
+/// Reads a value that a plan has in full, or not at all. In a plan with fingerprints
+/// (`is_fingerprinted`), exactly the unknown values lack one, whatever their text.
+pub fn read_value(
+    value: &Value,
+    fingerprint: Option<Fingerprint>,
+    is_fingerprinted: bool,
+) -> PlannedValue {
+    if fingerprint.is_none() && (is_fingerprinted || is_unknown(value)) {
+        return PlannedValue::Unknown { cause: value.first_unknown().map(Into::into) };
+    }
+    match value.as_str().map(read_text) {
+        Some(shown) if shown.has(Gap::Secret) || shown.has(Gap::Withheld) => {
+            PlannedValue::Secret { shown, fingerprint }
+        }
+        _ => PlannedValue::Known { value: value.clone(), fingerprint },
+    }
+}
+
+/// Reads the known part of a new value that is marked as `partial`.
+pub fn read_known_part(partial: PartialContent, after: &Value, diff: Option<&str>) -> KnownPart {
+    match (partial, diff, after.as_str()) {
+        (PartialContent::Lines, Some(diff), _) => {
+            let lines = diff.lines().filter_map(|line| line.strip_prefix(['+', ' ']));
+            KnownPart::Lines(lines.map(read_text).collect())
+        }
+        (PartialContent::Lines, None, _) => KnownPart::Edit(after.to_string()),
+        (PartialContent::Gaps, Some(diff), _) => KnownPart::Hunks(
+            hunks(diff)
+                .into_iter()
+                .map(|Hunk { from, old, new }| Hunk {
+                    from,
+                    old,
+                    new: new.into_iter().map(read_text).collect(),
+                })
+                .collect(),
+        ),
+        (PartialContent::Gaps, None, Some(line)) => KnownPart::Line(read_text(line)),
+        (PartialContent::Gaps, None, None) => KnownPart::Line(read_text(UNKNOWN_PLACEHOLDER)),
+    }
+}
+
+impl PlannedValue {
+    /// Returns the value in its released form, which is also the form that is displayed.
+    pub fn to_value(&self) -> Value {
+        match self {
+            PlannedValue::Known { value, .. } => value.clone(),
+            PlannedValue::Secret { shown, .. } => shown.to_string().into(),
+            PlannedValue::Unknown { cause } => Value::unknown(cause.as_deref().unwrap_or_default()),
+            PlannedValue::MinimumVersion(version) => format!("{version}{OR_NEWER_SUFFIX}").into(),
+            PlannedValue::Partial { known, .. } => match known {
+                KnownPart::Line(text) => text.to_string().into(),
+                KnownPart::Edit(description) => Value::str(description),
+                // The attribute's diff shows these.
+                KnownPart::Lines(_) | KnownPart::Hunks(_) => Value::Null,
+            },
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shared_reasons_are_split_from_their_subject() {
+        for (reason, expected) in [
+            ("/etc/x may be made by the package x", ("/etc/x", "may be made by the package x")),
+            (
+                "the unit x.service (the package x comes first)",
+                ("the unit x.service", "the package x comes first"),
+            ),
+            ("/etc/x may be created by `x`", ("/etc/x", "may be created by `x`")),
+            ("the group x (`x` is still pending)", ("the group x", "`x` is still pending")),
+            ("depends on r.stdout", ("", "depends on r.stdout")),
+        ] {
+            assert_eq!(split_reason(reason), expected);
+        }
+    }
+}

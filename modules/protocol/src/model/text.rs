@@ -1,0 +1,138 @@
+//! Text in which some parts are unknown or hidden.
+
+use crate::value::{SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER};
+use crate::withheld::NOT_SHOWN;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// Why a plan does not have a part of a text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Gap {
+    /// The part is known only after apply.
+    Unknown,
+    /// The part is a secret.
+    Secret,
+    /// Reports omit the part, although it is not a secret.
+    Withheld,
+}
+
+impl Gap {
+    /// Returns the text that is displayed for the gap.
+    pub fn placeholder(self) -> &'static str {
+        match self {
+            Gap::Unknown => UNKNOWN_PLACEHOLDER,
+            Gap::Secret => SECRET_PLACEHOLDER,
+            Gap::Withheld => NOT_SHOWN,
+        }
+    }
+}
+
+/// Literal text that alternates with gaps.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Text {
+    first: String,
+    /// Each gap, with the literal text that follows it.
+    rest: Vec<(Gap, String)>,
+}
+
+impl Text {
+    /// Appends literal text.
+    pub fn push_str(&mut self, literal: &str) {
+        self.rest.last_mut().map_or(&mut self.first, |(_, last)| last).push_str(literal);
+    }
+
+    /// Appends a gap.
+    pub fn push_gap(&mut self, gap: Gap) {
+        self.rest.push((gap, String::new()));
+    }
+
+    /// Joins texts without a separator.
+    pub fn concat(texts: &[Text]) -> Text {
+        let mut joined = Text::default();
+        for text in texts {
+            joined.push_str(&text.first);
+            joined.rest.extend(text.rest.iter().cloned());
+        }
+        joined
+    }
+
+    /// Returns true if the text has a gap of this kind.
+    pub fn has(&self, gap: Gap) -> bool {
+        self.rest.iter().any(|(other, _)| *other == gap)
+    }
+
+    /// Returns true if `text` is this text with anything in place of each gap. A gap on its own line
+    /// may also match no lines.
+    pub fn matches(&self, text: &str) -> bool {
+        let parts = self.parts_after_gaps();
+        let Some((last, middle_parts)) = parts.split_last() else { return self.first == text };
+        let Some(mut remaining) = text.strip_prefix(&self.first) else { return false };
+        let is_valid_position = |remaining: &str, at: usize, starts_line: bool| {
+            !starts_line || ends_with_blank_line(&remaining[..at])
+        };
+        for (part, starts_line) in middle_parts {
+            let Some((at, _)) = remaining
+                .match_indices(part)
+                .find(|(at, _)| is_valid_position(remaining, *at, *starts_line))
+            else {
+                return false;
+            };
+            remaining = &remaining[at + part.len()..];
+        }
+        remaining.ends_with(last.0)
+            && is_valid_position(remaining, remaining.len() - last.0.len(), last.1)
+    }
+
+    /// Returns the literal text after each gap. If the gap is alone on its line, the text is without
+    /// that line's newline, and the flag is true: the text must then start a line.
+    fn parts_after_gaps(&self) -> Vec<(&str, bool)> {
+        let mut before = Some(self.first.as_str());
+        let parts = self.rest.iter().map(|(_, part)| {
+            let is_alone_on_line = before.is_some_and(ends_with_blank_line);
+            let after_newline = part.strip_prefix('\n').filter(|_| is_alone_on_line);
+            before = Some(part.as_str()).filter(|part| part.contains('\n'));
+            after_newline.map_or((part.as_str(), false), |part| (part, true))
+        });
+        parts.collect()
+    }
+}
+
+/// Returns true if only whitespace follows the last newline.
+fn ends_with_blank_line(text: &str) -> bool {
+    text.rsplit('\n').next().unwrap_or_default().trim().is_empty()
+}
+
+impl fmt::Display for Text {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.first)?;
+        self.rest.iter().try_for_each(|(gap, literal)| write!(f, "{}{literal}", gap.placeholder()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::model::format1::read_text;
+
+    #[test]
+    fn only_gaps_may_differ() {
+        for (shown, text, expected) in [
+            ("a = 1", "a = 1", true),
+            ("a = 1", "a = 12", false),
+            ("a = (known after apply)", "a = 12", true),
+            ("a = (known after apply);", "a = 12; b;", true),
+            ("a = (known after apply);", "a = 12", false),
+            ("(known after apply)/(known after apply)/x", "1/2/x", true),
+            ("(known after apply)/b/(known after apply)/x", "1/2/x", false),
+            ("ab(known after apply)ba", "aba", false),
+            ("a\n(known after apply)\nb\n", "a\nb\n", true),
+            ("a\n(known after apply)\nb\n", "a\nx\ny\nb\n", true),
+            ("a\n(known after apply)\nb\n", "a\n#b\n", false),
+            ("a\n(known after apply)\nb\n", "a\nx\n", false),
+            ("a = (known after apply)\nb\n", "a = b\n", false),
+            ("a = (sensitive), b = (known after apply).", "a = 1, b = 2.", true),
+        ] {
+            assert_eq!(read_text(shown).matches(text), expected, "{shown}: {text}");
+            assert_eq!(read_text(shown).to_string(), shown);
+        }
+    }
+}
