@@ -6,7 +6,7 @@
 //! rolls back only what `evidence.rs` justifies.
 
 use super::evidence::{self, Lockout};
-use super::login::{Login, controller_login, ssh_connection};
+use super::login::{Login, bus_agent_pid, controller_login, ssh_connection};
 pub use super::login_changes::may_affect_logins;
 use super::login_changes::{classify_login_command, enabled_firewall, may_lock_out};
 use super::login_state::{LoginState, LoginTarget};
@@ -334,12 +334,14 @@ pub fn expect_heartbeats() {
 }
 
 /// Returns the start time of the sshd process that serves this login, in clock ticks since boot
-/// (proc(5)).
+/// (proc(5)). On an outbound-only host, it is that of the process that connects to the message bus.
 fn login_start_ticks() -> Option<u64> {
     let is_sshd = |id: &u32| {
         fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"))
     };
-    ancestor_pids(std::process::id()).into_iter().find(is_sshd).and_then(process_start_time)
+    bus_agent_pid()
+        .or_else(|| ancestor_pids(std::process::id()).into_iter().find(is_sshd))
+        .and_then(process_start_time)
 }
 
 /// Returns the uptime in hundredths of a second, the unit of `login_start_ticks`.
