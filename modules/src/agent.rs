@@ -23,7 +23,7 @@ pub mod undo;
 pub(crate) mod work;
 
 use crate::registry;
-use contents::{BundledContents, ChunkData, ContentChunk, ContentFetcher, MAX_BUFFERED_CHUNKS};
+use contents::{BundledContents, ChunkData, ContentFetcher, Delivery, MAX_BUFFERED_CHUNKS};
 use contract::module::Module;
 use handover::{Download, Handover, VerifiedFullAgent};
 use host::files::sync_directories;
@@ -35,8 +35,9 @@ use host::state::{leftovers, pending_handlers, run_lock, store};
 use host::{BlobSource, Host};
 use output::{MessageWriter, UnbufferedStdout};
 use protocol::messages;
-use protocol::messages::{FULL_AGENT_BLOB_PREFIX, FromAgent, LockResponse, RunIdentity, ToAgent};
+use protocol::messages::{LockResponse, RunIdentity};
 use protocol::outcome::Failure;
+use protocol::wire::{FromAgent, Hello, ToAgent};
 use runner::{RunnerState, process_messages};
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -63,9 +64,14 @@ pub fn main(claim: Option<&str>) -> ExitCode {
     exit_code(serve(claim.and_then(RunIdentity::decode), io::stdin(), UnbufferedStdout))
 }
 
+/// The same as [`main`]. The real core agent does not support the released messages.
+pub fn core_main(claim: Option<&str>) -> ExitCode {
+    main(claim)
+}
+
 /// Runs the core agent, which is [`main`] with only the most common modules. If another module is
 /// requested, the full agent is fetched and takes over.
-pub fn core_main(claim: Option<&str>) -> ExitCode {
+fn run_core_agent(claim: Option<&str>) -> ExitCode {
     systemd_scope::mark_as_agent();
     shutdown::install_signal_handlers();
     let start = StartMode::Core(claim.and_then(RunIdentity::decode));
@@ -112,7 +118,7 @@ fn exit_code(result: io::Result<()>) -> ExitCode {
 }
 
 /// Serves one connection until the controller sends `Stop` or disconnects, then kills any running
-/// program.
+/// program. The controller may be `engine`, or a program that sends [`messages::ToAgent`].
 ///
 /// # Errors
 /// The connection breaks, a message is malformed, or a module keeps running after its timeout.
@@ -121,6 +127,7 @@ pub fn serve(
     input: impl Read + Send + 'static,
     output: impl Write,
 ) -> io::Result<()> {
+    let (input, output) = crate::compat::frames::translate(input, output);
     serve_modules(FULL, StartMode::Full(claim), input, output, panics::ABORTS_PROCESS)
 }
 
@@ -224,7 +231,7 @@ fn serve_modules(
 }
 
 /// Takes the lock for the run `claim`, if there is one, and sends the first message. Without a
-/// claim, the message itself lists the pending handlers (`owed`).
+/// claim, the message itself lists the pending handlers.
 fn send_hello(
     output: &mut impl Write,
     user: &str,
@@ -242,14 +249,12 @@ fn send_hello(
     }
     tracing::debug!(user, pid = std::process::id(), takes_lock = claim.is_some(), "started");
     let notices = store::take_notices();
-    let hello = FromAgent::Hello {
-        version: messages::VERSION.to_string(),
-        user: user.to_owned(),
-        owed: pending,
-        tree: filesystem_id,
-        claimed: lock_response,
+    let hello = FromAgent::Hello(Hello {
+        pending_handlers: pending,
+        lock_response,
         notices,
-    };
+        ..Hello::new(user.to_owned(), filesystem_id)
+    });
     messages::write_frame(output, &hello)?;
     let mut runner_state = RunnerState::default();
     runner_state.records.journal.claim = claim;
@@ -257,7 +262,7 @@ fn send_hello(
 }
 
 /// Tries to take the host's lock for a run. On success, also resolves pending lockout rollbacks,
-/// removes leftover temporary files, and adds the pending handlers to the response as `owed`.
+/// removes leftover temporary files, and adds the pending handlers to the response.
 fn try_lock_host(claim: &RunIdentity) -> LockResponse {
     let lock_answer = run_lock::acquire(claim);
     if lock_answer.holder.is_some() {
@@ -313,7 +318,7 @@ impl Event {
 
 /// The destinations of incoming messages: the runner thread, the module that is waiting for
 /// content, and the main thread for responses that need no module.
-type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<ContentChunk>, &'a Sender<Event>);
+type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Delivery>, &'a Sender<Event>);
 
 /// Reads messages from the controller and routes them to the runner or to the module that waits for
 /// content, until `Stop`. Fails when the connection ends.
@@ -330,47 +335,44 @@ fn route_messages(
         // Both receivers live as long as the runner, which only ends after `Stop` or with the
         // process.
         let _ = match message {
-            ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT_BLOB_PREFIX) => {
-                download.add_chunk(hash, &data, last)
-            }
-            ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT_BLOB_PREFIX) => {
-                download.fail(why)
-            }
+            ToAgent::Begin => continue,
+            ToAgent::FullAgent { hash, data, last } => download.add_chunk(hash, &data, last),
+            ToAgent::NoFullAgent(why) => download.fail(why),
+            ToAgent::Approval(is_approved) => blobs.send(Delivery::Approval(is_approved)).ok(),
+            ToAgent::LaterPackages(names) => blobs.send(Delivery::LaterPackages(names)).ok(),
             ToAgent::Blob { hash, data, last } => {
-                blobs.send(ContentChunk { hash, data: ChunkData::Bytes(data, last) }).ok()
+                blobs.send(Delivery::Chunk { hash, data: ChunkData::Bytes(data, last) }).ok()
             }
             ToAgent::LargeBlob { hash, size } => {
-                blobs.send(ContentChunk { hash, data: ChunkData::TooLarge(size) }).ok()
+                blobs.send(Delivery::Chunk { hash, data: ChunkData::TooLarge(size) }).ok()
             }
             ToAgent::NoBlob { hash, why } => {
-                blobs.send(ContentChunk { hash, data: ChunkData::Unavailable(why) }).ok()
+                blobs.send(Delivery::Chunk { hash, data: ChunkData::Unavailable(why) }).ok()
             }
-            ToAgent::SmallBlobs(all) => blobs
-                .send(ContentChunk { hash: String::new(), data: ChunkData::SmallBlobs(all) })
-                .ok(),
-            ToAgent::PackageFiles(all) => blobs
-                .send(ContentChunk { hash: String::new(), data: ChunkData::PackageFiles(all) })
-                .ok(),
+            ToAgent::SmallBlobs(all) => blobs.send(Delivery::SmallBlobs(all)).ok(),
+            ToAgent::PackageFiles(all) => blobs.send(Delivery::PackageFiles(all)).ok(),
             // Respond immediately: the requesting host is waiting in the middle of a task, and this
             // host may be too.
             ToAgent::FindPackageFiles(names) => {
                 events.send(Event::send(FromAgent::PackageFiles(installed_files(&names)))).ok()
             }
             // An interrupted run asks for a rollback while a task may still occupy the runner.
-            ToAgent::PutBack(id) => {
+            ToAgent::RollBackAccess(id) => {
                 let events = events.clone();
                 thread::spawn(move || {
                     events
-                        .send(Event::send(FromAgent::Guard(rollback::access::roll_back(&id))))
+                        .send(Event::send(FromAgent::AccessRolledBack(
+                            rollback::access::roll_back(&id),
+                        )))
                         .is_ok()
                 });
                 continue;
             }
-            ToAgent::Hold => {
+            ToAgent::HoldPipelinedRequests => {
                 run_stopped.store(true, Ordering::Relaxed);
                 continue;
             }
-            ToAgent::Beat => {
+            ToAgent::Heartbeat => {
                 run_lock::record_heartbeat();
                 continue;
             }
@@ -419,10 +421,10 @@ pub fn run_async_job(input: impl Read) -> io::Result<()> {
             std::process::exit(1);
         });
     }
-    let response = handle_request(
+    let completion = handle_request(
         registry::find,
         &mut host,
-        job.request.clone(),
+        job.request.clone().into(),
         None,
         &mut RunRecords::default(),
     );
@@ -431,7 +433,7 @@ pub fn run_async_job(input: impl Read) -> io::Result<()> {
         // The other thread records the timeout and exits the process.
         thread::sleep(OVERRUN_GRACE);
     }
-    job.finish(response)
+    job.finish(completion.response)
 }
 
 /// Writes the other threads' messages to the controller until the agent stops, loses the connection
@@ -513,7 +515,7 @@ fn forward_events(
     }
 }
 
-/// Notifies the controller that the agent is exiting (`BreaksOff`) and that the request `id` has
+/// Notifies the controller that the agent is exiting (`Aborting`) and that the request `id` has
 /// failed. Used for a module that cannot be stopped otherwise.
 fn report_abort(
     output: &mut MessageWriter<impl Write>,
@@ -521,8 +523,8 @@ fn report_abort(
     failure: Failure,
 ) -> io::Result<()> {
     // Send this first, so that the controller sends no further requests to this agent.
-    output.send(FromAgent::BreaksOff)?;
-    output.send(FromAgent::Done(failure_response(id, failure, Vec::new())))
+    output.send(FromAgent::Aborting)?;
+    output.send(FromAgent::Done(failure_response(id, failure, Vec::new()).into()))
 }
 
 /// Restricts the C library's name service to plain files and DNS, because a static executable

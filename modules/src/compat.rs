@@ -3,6 +3,8 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+pub(crate) mod frames;
+
 pub use crate::agent::undo as prune;
 pub use certificates::{openssh_keypair, openssl, x509};
 pub use containers::{docker, helm, kubernetes, libvirt, podman};

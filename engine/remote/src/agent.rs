@@ -14,8 +14,6 @@ use super::frames::{read_frame, write_frames};
 use super::package_files::PackageLists;
 use approvals::Approvals;
 use host::RollbackState;
-use host::state::handler_queries::HandlerQuery;
-use host::state::pending_handlers::Notification;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use later_packages::LaterPackages;
@@ -23,9 +21,9 @@ use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{Ledger, Run};
 use protocol::messages::{
-    self, AppliedPlanRecord, FromAgent, JournalStep, LockResponse, PackageFiles, PendingHandler,
-    Request, Response, RunIdentity, ToAgent,
+    self, AppliedPlanRecord, JournalStep, LockResponse, PackageFiles, PendingHandler, RunIdentity,
 };
+use protocol::wire::{Completion, FromAgent, HandlerQuery, Hello, Notification, Request, ToAgent};
 use reader::{Reader, exit_error};
 use std::collections::VecDeque;
 use std::sync::atomic::AtomicBool;
@@ -110,7 +108,7 @@ impl Reply {
 struct PendingRequest {
     /// The ID assigned by the caller.
     id: u64,
-    reply: oneshot::Sender<Result<Response>>,
+    reply: oneshot::Sender<Result<Completion>>,
     /// Changes reported ahead of the response.
     partial_changes: Vec<Change>,
 }
@@ -130,8 +128,7 @@ struct PendingRequests {
 
 impl Agent {
     /// Waits for a started agent's handshake, then spawns the tasks that write to it and read from
-    /// it. In the handshake, `tree` identifies the agent's file system, and `claimed` is the result
-    /// of its lock request.
+    /// it.
     pub(crate) async fn wait_until_ready(
         host: &str,
         started: AgentProcess,
@@ -142,51 +139,56 @@ impl Agent {
         let AgentProcess { stdin, stdout, stderr_tail, exit_code, full_agent } = started;
         let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let hello = tokio::time::timeout(START_TIMEOUT, read_frame(&mut stdout)).await;
-        let (user, pending_handlers, file_system_id, claimed, notices) = match hello {
-            Ok(Ok(Some(FromAgent::Hello {
-                version,
-                user,
-                owed: pending_handlers,
-                tree,
-                claimed,
-                notices,
-            }))) if version == messages::VERSION => {
-                (user, pending_handlers, tree, claimed, notices)
-            }
-            Ok(Ok(Some(FromAgent::Hello { version, .. }))) => {
-                let error = Diagnostic::new(
-                    Kind::Unreachable,
-                    format!("the agent on {host} has version {version}, not {}", messages::VERSION),
-                );
-                return Err(Box::new(error.hint("remove ~/.cache/engine on the host to upload the agent again. Agents in this program's directory must match its version")));
-            }
-            Ok(Ok(Some(_))) => {
-                return Err(Box::new(Diagnostic::new(
-                    Kind::Unreachable,
-                    format!("the agent on {host} did not start with a handshake"),
-                )));
-            }
-            Ok(Ok(None)) => {
-                return Err(Box::new(exit_error(host, &stderr_tail, exit_code, None).await));
-            }
-            Ok(Err(e)) => {
-                return Err(Box::new(exit_error(host, &stderr_tail, exit_code, Some(&e)).await));
-            }
-            Err(_) => {
-                let error = Diagnostic::new(
-                    Kind::Unreachable,
-                    format!(
-                        "the agent on {host} did not respond for {} seconds",
-                        START_TIMEOUT.as_secs()
-                    ),
-                );
-                return Err(Box::new(
-                    stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note),
-                ));
-            }
-        };
+        let Hello { user, pending_handlers, file_system_id, lock_response, notices, .. } =
+            match hello {
+                Ok(Ok(Some(FromAgent::Hello(hello))))
+                    if hello.version == messages::VERSION && hello.supports_wire =>
+                {
+                    hello
+                }
+                Ok(Ok(Some(FromAgent::Hello(Hello { version, .. })))) => {
+                    let summary = if version == messages::VERSION {
+                        format!("the agent on {host} is from an earlier build of version {version}")
+                    } else {
+                        format!(
+                            "the agent on {host} has version {version}, not {}",
+                            messages::VERSION
+                        )
+                    };
+                    let error = Diagnostic::new(Kind::Unreachable, summary);
+                    return Err(Box::new(error.hint("remove ~/.cache/engine on the host to upload the agent again. Agents in this program's directory must match its version")));
+                }
+                Ok(Ok(Some(_))) => {
+                    return Err(Box::new(Diagnostic::new(
+                        Kind::Unreachable,
+                        format!("the agent on {host} did not start with a handshake"),
+                    )));
+                }
+                Ok(Ok(None)) => {
+                    return Err(Box::new(exit_error(host, &stderr_tail, exit_code, None).await));
+                }
+                Ok(Err(e)) => {
+                    return Err(Box::new(
+                        exit_error(host, &stderr_tail, exit_code, Some(&e)).await,
+                    ));
+                }
+                Err(_) => {
+                    let error = Diagnostic::new(
+                        Kind::Unreachable,
+                        format!(
+                            "the agent on {host} did not respond for {} seconds",
+                            START_TIMEOUT.as_secs()
+                        ),
+                    );
+                    return Err(Box::new(
+                        stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note),
+                    ));
+                }
+            };
         tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
+        // The receiver is still in scope, so this cannot fail.
+        let _ = frames.send(encode_frame(&ToAgent::Begin)?).await;
         let pending = Arc::new(Mutex::new(PendingRequests::default()));
         let (exited_sender, exited) = watch::channel(false);
         let link = Arc::new(Link::new(is_local(&file_system_id)));
@@ -211,7 +213,7 @@ impl Agent {
             user,
             file_system_id,
             pending_handlers,
-            lock_result: claimed,
+            lock_result: lock_response,
             notices,
             link,
             frames,
@@ -241,7 +243,7 @@ impl Agent {
     pub(crate) async fn send_request(
         &self,
         mut request: Box<Request>,
-    ) -> Result<oneshot::Receiver<Result<Response>>> {
+    ) -> Result<oneshot::Receiver<Result<Completion>>> {
         let (reply, receiver) = oneshot::channel();
         {
             let mut pending = lock(&self.pending);
@@ -260,13 +262,13 @@ impl Agent {
             );
         }
         let (number, module) = (request.id, request.module.clone());
-        let speculative = request.turn.is_some_and(|turn| turn.ahead);
+        let speculative = request.queue_position.is_some_and(|turn| turn.ahead);
         tracing::debug!(
             host = self.host,
             user = self.user,
             request = number,
             module,
-            live = request.live,
+            live = request.is_live(),
             speculative,
             "sending a request"
         );
@@ -300,16 +302,16 @@ impl Agent {
     /// Records the end of a run in the agent's ledger; `succeeded` means that it succeeded on all
     /// hosts. Returns an error message if it could not be recorded.
     pub(crate) async fn record_run_end(&self, run: Run, succeeded: bool) -> Result<Option<String>> {
-        match self.query_agent(&ToAgent::Close { run, well: succeeded }).await? {
-            FromAgent::Closed(close_error) => Ok(close_error),
+        match self.query_agent(&ToAgent::RecordRunEnd { run, has_succeeded: succeeded }).await? {
+            FromAgent::RunEndRecorded(close_error) => Ok(close_error),
             _ => Err(agent_exited_error()),
         }
     }
 
     /// Returns the ids of a project's runs that were interrupted on this host.
     pub(crate) async fn interrupted_runs(&self, project: &str) -> Result<Vec<String>> {
-        match self.query_agent(&ToAgent::FindBroken(project.to_owned())).await? {
-            FromAgent::Broken(runs) => Ok(runs),
+        match self.query_agent(&ToAgent::FindInterruptedRuns(project.to_owned())).await? {
+            FromAgent::InterruptedRuns(runs) => Ok(runs),
             _ => Err(agent_exited_error()),
         }
     }
@@ -323,9 +325,9 @@ impl Agent {
         when: String,
         by: String,
     ) -> Result<Option<String>> {
-        match self.query_agent(&ToAgent::UsePlan { plan, run, when, by }).await? {
-            FromAgent::PlanUsed(Ok(previous_use)) => Ok(previous_use),
-            FromAgent::PlanUsed(Err(why)) => Err(Box::new(Diagnostic::new(
+        match self.query_agent(&ToAgent::RecordPlanUse { plan, run, when, by }).await? {
+            FromAgent::PlanUseRecorded(Ok(previous_use)) => Ok(previous_use),
+            FromAgent::PlanUseRecorded(Err(why)) => Err(Box::new(Diagnostic::new(
                 Kind::Failed,
                 format!("cannot determine whether the plan was already applied: {why}"),
             ))),
@@ -335,8 +337,8 @@ impl Agent {
 
     /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
     pub(crate) async fn find_plan_use(&self, plan: String) -> Result<Option<AppliedPlanRecord>> {
-        match self.query_agent(&ToAgent::FindPlan(plan)).await? {
-            FromAgent::PlanFound(found) => {
+        match self.query_agent(&ToAgent::FindPlanUse(plan)).await? {
+            FromAgent::PlanUse(found) => {
                 found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why)))
             }
             _ => Err(agent_exited_error()),
@@ -346,8 +348,8 @@ impl Agent {
     /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
     /// changes stay.
     pub(crate) async fn rollback_state(&self, id: &str, disarm: bool) -> Result<RollbackState> {
-        match self.query_agent(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
-            FromAgent::Guard(state) => Ok(state),
+        match self.query_agent(&ToAgent::CheckRollbackTimer { id: id.to_owned(), disarm }).await? {
+            FromAgent::RollbackTimerState(state) => Ok(state),
             _ => Err(agent_exited_error()),
         }
     }
@@ -355,24 +357,24 @@ impl Agent {
     /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the
     /// firewall if it opened one.
     pub(crate) async fn open_ssh_port(&self, run: &str) -> Result<Option<String>> {
-        match self.query_agent(&ToAgent::LetIn(run.to_owned())).await? {
-            FromAgent::LetIn(opened_port) => Ok(opened_port),
+        match self.query_agent(&ToAgent::OpenSshPort(run.to_owned())).await? {
+            FromAgent::SshPortOpened(opened_port) => Ok(opened_port),
             _ => Err(agent_exited_error()),
         }
     }
 
     /// Returns why the firewall would refuse new logins after the plan, if it would.
     pub(crate) async fn firewall_lockout_reason(&self) -> Result<Option<String>> {
-        match self.query_agent(&ToAgent::WouldShut).await? {
-            FromAgent::WouldShut(reason) => Ok(reason),
+        match self.query_agent(&ToAgent::PredictLockout).await? {
+            FromAgent::PredictedLockout(reason) => Ok(reason),
             _ => Err(agent_exited_error()),
         }
     }
 
     /// Rolls back a run's changes to login access.
     pub(crate) async fn roll_back_access(&self, run: &str) -> Result<RollbackState> {
-        match self.query_agent(&ToAgent::PutBack(run.to_owned())).await? {
-            FromAgent::Guard(state) => Ok(state),
+        match self.query_agent(&ToAgent::RollBackAccess(run.to_owned())).await? {
+            FromAgent::AccessRolledBack(state) => Ok(state),
             _ => Err(agent_exited_error()),
         }
     }
@@ -380,13 +382,13 @@ impl Agent {
     /// Notifies the agent that the run succeeded on all hosts, so that it deletes its resume data.
     pub(crate) async fn delete_resume_data(&self) {
         // If this message is lost, the next run cleans up.
-        let _ = self.send(&ToAgent::Forget).await;
+        let _ = self.send(&ToAgent::DeleteJournal).await;
     }
 
     /// Marks a failed step's result as final, so that a resumed run does not repeat the step.
     pub(crate) async fn mark_failure_final(&self, step: Box<JournalStep>) {
         // If this message is lost, a resumed run repeats the step.
-        let _ = self.send(&ToAgent::Stand(step)).await;
+        let _ = self.send(&ToAgent::MarkFailureFinal(step)).await;
     }
 
     /// Renames a project in the ledger, or removes it if `new_name` is `None`. Returns how many
@@ -406,15 +408,12 @@ impl Agent {
         }
     }
 
-    /// Reads the ledger of the agent's user. In the reply, `roots` is true if root also has a
-    /// ledger that this user cannot read.
+    /// Reads the ledger of the agent's user.
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
         match self.query_agent(&ToAgent::ReadLedger).await? {
-            FromAgent::Ledger { damaged: Some(why), .. } => {
-                Err(unreadable_ledger_error(host, &why))
-            }
-            FromAgent::Ledger { ledger, roots, .. } => {
-                Ok(HostLedger { user: self.user.clone(), ledger, roots })
+            FromAgent::Ledger { ledger: Err(why), .. } => Err(unreadable_ledger_error(host, &why)),
+            FromAgent::Ledger { ledger: Ok(ledger), root_has_ledger } => {
+                Ok(HostLedger { user: self.user.clone(), ledger, roots: root_has_ledger })
             }
             _ => Err(agent_exited_error()),
         }
@@ -436,7 +435,7 @@ impl Agent {
             loop {
                 tokio::time::sleep(messages::LOCK_HEARTBEAT_INTERVAL).await;
                 let (Some(frames), Ok(heartbeat)) =
-                    (frames.upgrade(), messages::encode(&ToAgent::Beat))
+                    (frames.upgrade(), messages::encode(&ToAgent::Heartbeat))
                 else {
                     return;
                 };
@@ -471,7 +470,8 @@ impl Agent {
             if let Some(end) = &pending.exit_error {
                 return Err(end.clone());
             }
-            let is_immediate = matches!(message, ToAgent::FindPackageFiles(_));
+            let is_immediate =
+                matches!(message, ToAgent::FindPackageFiles(_) | ToAgent::RollBackAccess(_));
             let queue =
                 if is_immediate { &mut pending.immediate_queries } else { &mut pending.queries };
             queue.push_back(reply);
@@ -483,7 +483,7 @@ impl Agent {
     /// Prevents the agent from starting requests that were pipelined ahead of their turn.
     pub(crate) async fn hold_pipelined_requests(&self) {
         // An agent that has exited starts nothing anyway.
-        let _ = self.send(&ToAgent::Hold).await;
+        let _ = self.send(&ToAgent::HoldPipelinedRequests).await;
     }
 
     /// Gives the agent the overlay of planned changes from the agent of another user.
@@ -493,9 +493,12 @@ impl Agent {
 
     /// Lists or removes pending handlers, and waits for the result.
     pub(crate) async fn query_handlers(&self, query: &HandlerQuery) -> Result<Vec<Notification>> {
-        let response = await_response(self.send_request(Box::new(query.request())).await?).await?;
-        HandlerQuery::answer(&response)
-            .map_err(|why| Box::new(Diagnostic::new(Kind::Failed, format!("{}: {why}", self.host))))
+        match self.query_agent(&ToAgent::QueryHandlers(query.clone())).await? {
+            FromAgent::Handlers(handlers) => handlers.map_err(|why| {
+                Box::new(Diagnostic::new(Kind::Failed, format!("{}: {why}", self.host)))
+            }),
+            _ => Err(agent_exited_error()),
+        }
     }
 
     /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be
@@ -546,8 +549,8 @@ pub fn unreadable_ledger_error(host: &str, why: &str) -> Box<Diagnostic> {
 
 /// Waits for the response to a request.
 pub(crate) async fn await_response(
-    receiver: oneshot::Receiver<Result<Response>>,
-) -> Result<Response> {
+    receiver: oneshot::Receiver<Result<Completion>>,
+) -> Result<Completion> {
     receiver.await.unwrap_or_else(|_| Err(agent_exited_error()))
 }
 

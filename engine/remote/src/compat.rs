@@ -4,6 +4,7 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+pub(crate) mod requests;
 
 pub use crate::{
     ConnectPhase as Step, ContentStore as Contents, HostLedger as Kept, LockingRun as Claimant,

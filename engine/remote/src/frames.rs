@@ -3,9 +3,8 @@
 use super::compression::{Compression, Link};
 use super::contents::ContentStore;
 use super::startup::executable::{Executable, UploadFormat};
-use protocol::messages::{
-    self, FRAME_LIMIT, FULL_AGENT_BLOB_PREFIX, FromAgent, MAX_CONTENT_CHUNK_BYTES, ToAgent,
-};
+use protocol::messages::{self, FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES};
+use protocol::wire::{FromAgent, ToAgent};
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::time::Instant;
@@ -124,20 +123,11 @@ pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Ve
     let (identity, packed) =
         match tokio::try_join!(agent.identity(), agent.compressed(UploadFormat::Zstd)) {
             Ok(pair) => pair,
-            Err(error) => {
-                return send(ToAgent::NoBlob {
-                    hash: FULL_AGENT_BLOB_PREFIX.to_owned(),
-                    why: error.summary,
-                })
-                .await;
-            }
+            Err(error) => return send(ToAgent::NoFullAgent(error.summary)).await,
         };
-    let (name, mut chunks) = (
-        format!("{FULL_AGENT_BLOB_PREFIX}{}", identity.hash),
-        packed.chunks(MAX_CONTENT_CHUNK_BYTES),
-    );
+    let mut chunks = packed.chunks(MAX_CONTENT_CHUNK_BYTES);
     while let Some(chunk) = chunks.next() {
-        send(ToAgent::Blob { hash: name.clone(), data: chunk.to_vec(), last: chunks.len() == 0 })
-            .await;
+        let (hash, last) = (identity.hash.clone(), chunks.len() == 0);
+        send(ToAgent::FullAgent { hash, data: chunk.to_vec(), last }).await;
     }
 }

@@ -3,10 +3,9 @@
 use super::Remotes;
 use super::agent::Account;
 use super::pending_handlers::ByAccount;
-use ::host::state::handler_queries::HandlerQuery;
-use ::host::state::pending_handlers::Notification;
 use language::diagnostic::Result;
-use protocol::messages::{PendingHandler, ToAgent};
+use protocol::messages::PendingHandler;
+use protocol::wire::{HandlerQuery, Notification, ToAgent};
 use std::time::Duration;
 use transport::{Become, Connection, connection_lost_error};
 
@@ -99,7 +98,7 @@ impl Remotes {
     pub(crate) async fn clear_unneeded_handlers(&self, unneeded: ByAccount) {
         for (account, handlers) in unneeded {
             self.shared.pending_handlers.begin_removal(&account, &handlers, false);
-            let message = ToAgent::Settle(handlers);
+            let message = ToAgent::ClearHandlers(handlers);
             for agent in self.agents_of(&account) {
                 if let Err(error) = agent.send(&message).await {
                     tracing::debug!(

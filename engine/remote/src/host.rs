@@ -12,10 +12,8 @@ use host::{Output, RollbackState};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
-use protocol::messages::{
-    self, AppliedPlanRecord, PackageFiles, Request, Response, RunIdentity, ToAgent,
-    UndeclaredResources,
-};
+use protocol::messages::{self, AppliedPlanRecord, PackageFiles, RunIdentity, UndeclaredResources};
+use protocol::wire::{Completion, LedgerQuery, Operation, Request, ToAgent};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
@@ -59,13 +57,13 @@ impl Host {
         shared: &Arc<Shared>,
         user: Option<&Become>,
         request: Box<Request>,
-    ) -> Result<PendingResponse> {
+    ) -> Result<SentRequest> {
         if let Some(name) = removed_user(&request) {
             Box::pin(self.stop_agents_of_user(&name)).await;
         }
         // Retry the login only once the apply has begun, as it may have created the user. Repeated
         // failed logins would look like an attack.
-        self.login_needs_apply.fetch_and(!request.live, Ordering::Relaxed);
+        self.login_needs_apply.fetch_and(!request.is_live(), Ordering::Relaxed);
         let agent = if self.login_needs_apply.load(Ordering::Relaxed) {
             Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
@@ -75,15 +73,15 @@ impl Host {
             self.agent(shared, self.become_user(user)).await
         };
         let agent = match (agent, user) {
-            (Err(error), Some(user)) if error.kind == Kind::NoUser && !request.live => {
+            (Err(error), Some(user)) if error.kind == Kind::NoUser && !request.is_live() => {
                 let response = Box::pin(self.plan_for_future_user(&user.user, request))
                     .await
                     .unwrap_or(Err(error));
-                return Ok(PendingResponse::ready_response(response));
+                return Ok(SentRequest::ready_response(response));
             }
             (Err(error), user)
                 if error.kind == Kind::Unreachable
-                    && !request.live
+                    && !request.is_live()
                     && self.transport.get().is_none() =>
             {
                 return Box::pin(self.plan_for_future_login(shared, user, request, &error))
@@ -92,34 +90,36 @@ impl Host {
             }
             (agent, _) => agent?,
         };
-        // `owes` lists the handlers that become pending if the request changes something.
-        shared.pending_handlers.record(&agent, &request.owes);
-        if request.live
-            && (request.step.is_some() || request.record.is_some() || !request.owes.is_empty())
+        // These handlers become pending if the request changes something.
+        shared.pending_handlers.record(&agent, &request.notified_handlers);
+        if request.is_live()
+            && (request.step.is_some()
+                || request.record.is_some()
+                || !request.notified_handlers.is_empty())
         {
             shared.logins.record(&agent, &self.connection, user);
         }
-        let receiver = if request.live {
+        let receiver = if request.is_live() {
             agent.send_request(request).await?
         } else {
             self.send_plan_request(&agent, request).await?
         };
-        Ok(PendingResponse { receiver, here: agent.is_local() })
+        Ok(SentRequest { receiver, is_local: agent.is_local() })
     }
 
     /// Sends a request to every agent that still responds.
-    pub(crate) async fn send_to_running_agents(&self, request: &Request) -> Vec<PendingResponse> {
+    pub(crate) async fn send_to_running_agents(&self, request: &Request) -> Vec<SentRequest> {
         let mut pending = Vec::new();
         for agent in self.live_agents() {
             let request = Box::new(request.clone());
-            let sent = if request.live {
+            let sent = if request.is_live() {
                 agent.send_request(request).await
             } else {
                 self.send_plan_request(&agent, request).await
             };
             pending.push(sent.map_or_else(
-                |error| PendingResponse::ready_response(Err(error)),
-                |receiver| PendingResponse { receiver, here: agent.is_local() },
+                |error| SentRequest::ready_response(Err(error)),
+                |receiver| SentRequest { receiver, is_local: agent.is_local() },
             ));
         }
         pending
@@ -241,7 +241,7 @@ impl Host {
         shared: &Arc<Shared>,
         plan: &str,
     ) -> Result<()> {
-        self.agent(shared, None).await?.send(&ToAgent::FinishPlan(plan.into())).await
+        self.agent(shared, None).await?.send(&ToAgent::MarkPlanApplied(plan.into())).await
     }
 
     /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the
@@ -402,7 +402,7 @@ impl Host {
         &self,
         agent: &Arc<Agent>,
         request: Box<Request>,
-    ) -> Result<oneshot::Receiver<Result<Response>>> {
+    ) -> Result<oneshot::Receiver<Result<Completion>>> {
         let _overlay_lock = self.overlay_holders.move_overlay_to(agent).await?;
         agent.send_request(request).await
     }
@@ -617,27 +617,27 @@ impl Host {
     }
 }
 
-/// The pending response to a module request.
-pub struct PendingResponse {
-    receiver: oneshot::Receiver<Result<Response>>,
+/// A request whose result has yet to arrive.
+pub struct SentRequest {
+    receiver: oneshot::Receiver<Result<Completion>>,
     /// True if the host is the controller.
-    pub here: bool,
+    pub is_local: bool,
 }
 
-impl PendingResponse {
-    /// Returns a pending response that already has its result.
-    fn ready_response(response: Result<Response>) -> PendingResponse {
+impl SentRequest {
+    /// Returns a request that already has its result.
+    fn ready_response(response: Result<Completion>) -> SentRequest {
         let (reply, receiver) = oneshot::channel();
         // The receiver is still in scope, so this cannot fail.
         let _ = reply.send(response);
-        PendingResponse { receiver, here: true }
+        SentRequest { receiver, is_local: true }
     }
 
-    /// Waits for the module's response.
+    /// Waits for the result.
     ///
     /// # Errors
     /// Kind `Unreachable` when the connection died.
-    pub async fn wait(self) -> Result<Response> {
+    pub async fn wait(self) -> Result<Completion> {
         await_response(self.receiver).await
     }
 }
@@ -650,7 +650,11 @@ pub fn removes_user(request: &Request) -> bool {
 
 /// Returns the name of the account that a request removes.
 fn removed_user(request: &Request) -> Option<String> {
-    let is_removal = request.live
+    if let Operation::QueryLedger(LedgerQuery { removed_user: Some(name), .. }) = &request.operation
+    {
+        return request.is_live().then(|| name.clone());
+    }
+    let is_removal = request.is_live()
         && request.module == "user"
         && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
     is_removal
@@ -686,15 +690,14 @@ pub(crate) fn current_user_name() -> Option<String> {
 mod tests {
     use super::*;
     use protocol::value::{Map, Value};
+    use protocol::wire::{Encoded, Mode, Permission};
 
     #[test]
     fn agents_stop_before_their_account_is_removed() {
-        let request = |module: &str, live, args: &[(&str, &str)]| Request {
-            id: 1,
-            module: module.into(),
-            args: args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect::<Map>(),
-            live,
-            ..Request::default()
+        let request = |module: &str, live, args: &[(&str, &str)]| {
+            let args = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect::<Map>();
+            let mode = if live { Mode::Apply } else { Mode::PLAN };
+            Request::for_module(1, module, args, mode, Permission::Any)
         };
         let removal = [("name", "joe"), ("state", "absent")];
         assert_eq!(removed_user(&request("user", true, &removal)).as_deref(), Some("joe"));
@@ -704,5 +707,14 @@ mod tests {
             None
         );
         assert_eq!(removed_user(&request("group", true, &removal)), None);
+        let query = LedgerQuery {
+            query: Encoded::default(),
+            needs_full_agent: true,
+            removed_user: Some("joe".into()),
+        };
+        let prune =
+            |mode| Request::new(1, Operation::QueryLedger(query.clone()), mode, Permission::Any);
+        assert_eq!(removed_user(&prune(Mode::Apply)).as_deref(), Some("joe"));
+        assert_eq!(removed_user(&prune(Mode::PLAN)), None);
     }
 }

@@ -20,6 +20,8 @@ mod run_lock;
 mod startup;
 mod timings;
 mod transfer;
+#[doc(hidden)]
+pub mod unstable;
 
 use transfer::{compression, contents, shared_once};
 
@@ -28,6 +30,7 @@ use startup::{bootstrap, program};
 
 pub use agent::HostLedger;
 pub use agent::unreadable_ledger_error;
+pub use compat::requests::{PendingResponse, removes_user};
 pub use contents::ContentStore;
 pub use run_lock::LockingRun;
 pub use run_lock::ResumedRun;
@@ -42,9 +45,7 @@ use agent::approvals::Approver;
 use agent::later_packages::LaterPackages;
 use agent::{Agent, Callbacks};
 use host::Host;
-pub use host::PendingResponse;
 pub(crate) use host::current_user_name;
-pub use host::removes_user;
 use hosts::Hosts;
 use language::diagnostic::{Diagnostic, Result};
 use logins::Logins;
@@ -54,7 +55,8 @@ pub use program::AGENT_BUILD_ID;
 use program::Program;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{self, HostRun};
-use protocol::messages::{self, PendingHandler, Request, Response, ToAgent, UndeclaredResources};
+use protocol::messages::{self, PendingHandler, UndeclaredResources};
+use protocol::wire::ToAgent;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use timings::Timings;
@@ -216,32 +218,6 @@ impl Remotes {
     pub fn contents(&self) -> &Arc<ContentStore> {
         &self.shared.contents
     }
-    /// Runs a module on a host as a user. On first use, connects, uploads the agent and starts it.
-    /// Requests to one host are answered in order.
-    ///
-    /// # Errors
-    /// Kind `Unreachable` if the host is unreachable, rejects the key or drops the connection;
-    /// `Failed` or `NoUser` if privilege escalation fails.
-    pub async fn run(
-        &self,
-        connection: &Connection,
-        user: Option<&Become>,
-        request: Request,
-    ) -> Result<Response> {
-        self.send_request(connection, user, Box::new(request)).await?.wait().await
-    }
-    /// Sends a module request as `run` does, but returns without waiting for the response.
-    ///
-    /// # Errors
-    /// As for [`Remotes::run`].
-    pub async fn send_request(
-        &self,
-        connection: &Connection,
-        user: Option<&Become>,
-        request: Box<Request>,
-    ) -> Result<PendingResponse> {
-        self.host(connection).send_request(&self.shared, user, request).await
-    }
     /// Runs a command line over the bare transport, without an agent: for `raw`.
     ///
     /// # Errors
@@ -383,27 +359,7 @@ impl Remotes {
         why: String,
     ) -> Result<()> {
         self.host(connection)
-            .send_to_overlay_holder(&self.shared, user, ToAgent::LeaveOpen { path, why })
-            .await
-    }
-    /// Records in a host's plan that a task may or may not run, so anything it would create may
-    /// exist from now on. `description` names the task.
-    ///
-    /// # Errors
-    /// As for [`Remotes::run`].
-    pub async fn record_uncertain_task(
-        &self,
-        connection: &Connection,
-        user: Option<&Become>,
-        request: Box<Request>,
-        description: String,
-    ) -> Result<()> {
-        self.host(connection)
-            .send_to_overlay_holder(
-                &self.shared,
-                user,
-                ToAgent::MayRun { request, what: description },
-            )
+            .send_to_overlay_holder(&self.shared, user, ToAgent::MarkUnknown { path, cause: why })
             .await
     }
     /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the
@@ -490,19 +446,6 @@ impl Remotes {
         let host_runs =
             run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
         self.host(connection).find_undeclared(&self.shared, user, with_hosts(run, host_runs)).await
-    }
-    /// Sends a request to every live agent of a host, and returns without waiting for the
-    /// responses.
-    pub async fn send_to_running_agents(
-        &self,
-        host: &str,
-        request: &Request,
-    ) -> Vec<PendingResponse> {
-        let (hosts, mut pending) = (self.hosts().named(host).to_vec(), Vec::new());
-        for host in hosts {
-            pending.extend(host.send_to_running_agents(request).await);
-        }
-        pending
     }
     /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
     /// Agents report them after locking the host, so they are unavailable in a plan.

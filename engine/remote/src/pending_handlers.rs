@@ -1,11 +1,10 @@
 //! Tracks which handlers are recorded as pending on hosts, and under which account.
 
 use super::agent::{Account, Agent};
-use host::state::handler_queries::HandlerQuery;
-use host::state::pending_handlers::{Notification, Notifier};
 use indexmap::IndexMap;
 use language::diagnostic::Result;
 use protocol::messages::PendingHandler;
+use protocol::wire::{HandlerQuery, Notification, Notifier};
 use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -4,7 +4,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::launcher;
-use protocol::messages::{self, ToAgent};
+use protocol::messages;
+use protocol::wire::ToAgent;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
@@ -207,7 +208,7 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
     let (mut input, mut next_message) = (agent.stdin.take().unwrap(), None);
     let mut held = Vec::new();
     while let Ok(Some(message)) = messages::read_frame::<ToAgent>(&mut controller) {
-        if matches!(&message, ToAgent::Run(request) if host::ledger::is_query(request)) {
+        if matches!(&message, ToAgent::Run(request) if request.is_for_ledger()) {
             controller.set_read_timeout(Some(messages::LOCK_HEARTBEAT_INTERVAL)).unwrap();
             held.push(message);
             continue;
@@ -243,5 +244,5 @@ fn an_apply_ends_in_one_round_trip_beside_other_projects() {
     let relay = std::thread::spawn(move || message_after_ledger_queries(&listener, &home));
     site.engine(0, &["apply", "--yes", "shop/site.yaml"]);
     let next_message = relay.join().unwrap();
-    assert!(matches!(next_message, Some(ToAgent::Close { .. })), "{next_message:?}");
+    assert!(matches!(next_message, Some(ToAgent::RecordRunEnd { .. })), "{next_message:?}");
 }

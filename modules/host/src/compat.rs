@@ -6,6 +6,7 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+pub(crate) mod requests;
 
 pub use crate::accounts::lookup as names;
 pub use crate::clients::docker::{self, build_context as context};

@@ -22,15 +22,15 @@ mod parts;
 mod policy;
 mod port_claims;
 mod prune;
-mod queries;
+pub(crate) mod queries;
 pub mod released;
 mod removal;
 mod replay;
-mod run_log;
+pub(crate) mod run_log;
 mod secret_names;
 mod skipped;
 pub(crate) mod storage;
-mod tracker;
+pub(crate) mod tracker;
 pub mod undo;
 mod version1;
 
@@ -38,12 +38,11 @@ pub use drift::{DriftReport, TaskDrift, UncheckedTask};
 pub use model::{Commit, TaskSummary};
 pub use parts::{FilePart, FilePartKind};
 pub use prune::{Orphan, Retention};
-pub use queries::{
-    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, is_query,
-    needs_full_agent,
-};
+pub use queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary};
 pub use replay::{ModuleRegistry, RunModule};
 pub use run_log::RunLog;
 pub use secret_names::TaskSecrets;
 pub use skipped::{SkippedTask, SkippedTasks};
 pub use tracker::{Declaration, TrackedTask};
+
+pub use crate::compat::requests::{is_query, needs_full_agent};

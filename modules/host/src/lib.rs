@@ -34,6 +34,8 @@ mod state_files;
 pub mod system;
 pub mod test_support;
 pub mod traits;
+#[doc(hidden)]
+pub mod unstable;
 
 #[doc(hidden)]
 pub use crate::compat::*;

@@ -1,10 +1,11 @@
 //! Records the changes that a module run makes and the resources that it manages.
 
 use crate::overlay::creators::PossibleEffects;
-use crate::state_files::pending_handlers::{self, Notifier};
+use crate::state_files::pending_handlers;
 use crate::{Host, normalize_path};
 use protocol::change::Change;
 use protocol::ledger::Resource;
+use protocol::wire::Notifier;
 use std::collections::HashMap;
 use std::hash::BuildHasher;
 use std::path::Path;

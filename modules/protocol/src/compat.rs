@@ -6,6 +6,7 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+pub mod wire;
 
 pub(crate) mod messages {
     pub use crate::messages::{

@@ -16,4 +16,6 @@ pub mod review;
 pub mod value;
 pub mod wildcard;
 #[doc(hidden)]
+pub mod wire;
+#[doc(hidden)]
 pub mod withheld;

@@ -1,25 +1,10 @@
 //! The changes that a user has reviewed for a task, as sent with its request.
 
 use crate::change::Action;
-use crate::messages::Request;
 use crate::protection::Protection;
-use crate::value::Value;
 use serde::{Deserialize, Serialize};
 
-/// The name that an agent requests in place of a digest to have the controller approve the changes
-/// that it has just sent. The response is a single chunk: [`APPROVED`], or anything else for a
-/// refusal.
-pub const APPROVAL_REQUEST: &str = "approval";
-/// The controller's response if it approves.
-pub const APPROVED: &[u8] = b"approved";
-
-/// The reserved argument that carries a [`Review`]. `Request` is a released struct and cannot get
-/// another field.
-pub const REVIEW_ARGUMENT: &str = "_review";
-
-/// The reserved argument with which a resumed run reports that an earlier step has changed
-/// something. The results of probes that the interrupted run had sent ahead are outdated then.
-pub const OUTDATED_PROBES_ARGUMENT: &str = "_outdated_probes";
+pub use crate::compat::wire::review_names::*;
 
 /// The changes that a request may make without consulting the controller.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -83,26 +68,6 @@ impl Review {
     /// Creates the review of a probe, which may change nothing.
     pub fn read_only() -> Review {
         Review { is_read_only: true, ..Review::default() }
-    }
-
-    /// Returns true if a request is a probe.
-    pub fn is_probe(request: &Request) -> bool {
-        request.args.get(REVIEW_ARGUMENT).and_then(|review| review.get("is_read_only"))
-            == Some(&Value::Bool(true))
-    }
-
-    /// Restricts a request to the reviewed changes.
-    pub fn attach_to(&self, request: &mut Request) {
-        // Should this ever fail, the agent reads null as a review that permits nothing.
-        let json = serde_json::to_value(self).unwrap_or_default();
-        request.args.insert(REVIEW_ARGUMENT.into(), Value::from_json(&json));
-    }
-
-    /// Removes the review from a request. Returns `None` if the request is unrestricted.
-    pub fn take_from(request: &mut Request) -> Option<Review> {
-        let value = request.args.shift_remove(REVIEW_ARGUMENT)?;
-        // An unreadable review permits nothing.
-        Some(serde_json::from_value(value.to_json()).unwrap_or_default())
     }
 
     /// Returns the reviewed changes to the resources with this name.

@@ -8,11 +8,10 @@ use host::processes::background;
 use protocol::change::Change;
 use protocol::listing::{Listing, ListingEntry, ListingEntryKind};
 use protocol::messages::{
-    FromAgent, LATER_PACKAGES_REQUEST, MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES,
-    PackageFiles, SmallBlob,
+    MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, PackageFiles, SmallBlob,
 };
 use protocol::outcome::{Failure, ModuleError};
-use protocol::review::{APPROVAL_REQUEST, APPROVED};
+use protocol::wire::FromAgent;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
 use std::sync::mpsc::{Receiver, Sender};
@@ -26,10 +25,18 @@ const MAX_PREFETCH: usize = 512;
 /// The number of chunks that are buffered if the disk is slower than the connection.
 pub(super) const MAX_BUFFERED_CHUNKS: usize = 8;
 
-/// A response to a content request.
-pub(super) struct ContentChunk {
-    pub(super) hash: String,
-    pub(super) data: ChunkData,
+/// A response from the controller to the running module.
+pub(super) enum Delivery {
+    /// A response to the request for the content with this digest.
+    Chunk { hash: String, data: ChunkData },
+    /// Complete small blobs that were requested together.
+    SmallBlobs(Vec<SmallBlob>),
+    /// The file lists of packages.
+    PackageFiles(Vec<PackageFiles>),
+    /// The packages that later tasks install.
+    LaterPackages(Vec<String>),
+    /// True if the submitted changes may be made.
+    Approval(bool),
 }
 
 pub(super) enum ChunkData {
@@ -39,16 +46,12 @@ pub(super) enum ChunkData {
     TooLarge(u64),
     /// The content is unavailable, for this reason.
     Unavailable(String),
-    /// Complete small blobs that were requested together.
-    SmallBlobs(Vec<SmallBlob>),
-    /// The file lists of packages.
-    PackageFiles(Vec<PackageFiles>),
 }
 
 /// Fetches content from the controller by digest, verifies it, and caches it.
 pub(super) struct ContentFetcher {
     events: Sender<Event>,
-    chunks: Receiver<ContentChunk>,
+    chunks: Receiver<Delivery>,
     cache: ContentCache,
     /// The listing that the task is processing and the bytes left in it, used to prefetch the next
     /// files.
@@ -111,7 +114,7 @@ impl Prefetch {
 }
 
 impl ContentFetcher {
-    pub(super) fn new(events: Sender<Event>, chunks: Receiver<ContentChunk>) -> ContentFetcher {
+    pub(super) fn new(events: Sender<Event>, chunks: Receiver<Delivery>) -> ContentFetcher {
         ContentFetcher {
             events,
             chunks,
@@ -119,6 +122,13 @@ impl ContentFetcher {
             current_listing: None,
             prefetch: Prefetch::default(),
         }
+    }
+
+    /// Sends a question and waits for the delivery that `select` accepts. Any other is left over
+    /// from an abandoned transfer. Returns `None` if the connection ends.
+    fn ask<T>(&self, question: FromAgent, select: fn(Delivery) -> Option<T>) -> Option<T> {
+        self.events.send(Event::send(question)).ok()?;
+        self.chunks.iter().find_map(select)
     }
 
     /// Returns content from the cache, first fetching it in a batch if it is the next small file of
@@ -169,8 +179,7 @@ impl ContentFetcher {
             .map_err(|_| connection_lost())?;
         loop {
             // Anything else is left over from an abandoned transfer.
-            let ChunkData::SmallBlobs(all) =
-                self.chunks.recv().map_err(|_| connection_lost())?.data
+            let Delivery::SmallBlobs(all) = self.chunks.recv().map_err(|_| connection_lost())?
             else {
                 continue;
             };
@@ -192,14 +201,16 @@ impl ContentFetcher {
         writer: &mut dyn Write,
     ) -> Result<FetchResult, ModuleError> {
         self.events
-            .send(Event::send(FromAgent::NeedBlob { hash: hash.to_string(), most: max_bytes }))
+            .send(Event::send(FromAgent::NeedBlob { hash: hash.to_string(), max_bytes }))
             .map_err(|_| connection_lost())?;
         let (mut hasher, mut write_result) = (ContentHasher::default(), Ok(()));
         loop {
-            let chunk = self.chunks.recv().map_err(|_| connection_lost())?;
-            match chunk.data {
+            let data = match self.chunks.recv().map_err(|_| connection_lost())? {
+                Delivery::Chunk { hash: received, data } if received == hash => data,
                 // Left over from an abandoned transfer.
-                _ if chunk.hash != hash => {}
+                _ => continue,
+            };
+            match data {
                 ChunkData::Bytes(data, last) => {
                     // After a write error, the remaining chunks are already in flight and must
                     // still be read.
@@ -211,7 +222,6 @@ impl ContentFetcher {
                     }
                 }
                 ChunkData::TooLarge(size) => return Ok(FetchResult::TooLarge(size)),
-                ChunkData::SmallBlobs(_) | ChunkData::PackageFiles(_) => {}
                 ChunkData::Unavailable(why) => {
                     return Err(ModuleError::failed(format!(
                         "cannot fetch the file's content: {why}"
@@ -302,56 +312,29 @@ impl BlobSource for ContentFetcher {
     }
 
     fn package_files(&mut self, names: Vec<String>) -> Vec<PackageFiles> {
-        if self.events.send(Event::send(FromAgent::NeedPackageFiles(names))).is_err() {
-            return Vec::new();
-        }
-        loop {
-            match self.chunks.recv() {
-                Ok(ContentChunk { data: ChunkData::PackageFiles(found), .. }) => return found,
-                // Left over from an abandoned transfer.
-                Ok(_) => {}
-                Err(_) => return Vec::new(),
-            }
-        }
+        let answer = self.ask(FromAgent::NeedPackageFiles(names), |delivery| match delivery {
+            Delivery::PackageFiles(found) => Some(found),
+            _ => None,
+        });
+        answer.unwrap_or_default()
     }
 
     fn request_approval(&mut self, request: u64, changes: Vec<Change>) -> bool {
-        let messages = [
-            FromAgent::Changes { id: request, after: 0, changes },
-            FromAgent::NeedBlob { hash: APPROVAL_REQUEST.into(), most: u64::MAX },
-        ];
-        if messages.into_iter().any(|message| self.events.send(Event::send(message)).is_err()) {
-            return false;
-        }
-        // Other chunks are left over from a transfer that was abandoned.
-        let answer = self.chunks.iter().find(|chunk| chunk.hash == APPROVAL_REQUEST);
-        matches!(answer, Some(ContentChunk { data: ChunkData::Bytes(bytes, _), .. }) if bytes == APPROVED)
+        let question = FromAgent::NeedApproval { id: request, changes };
+        let answer = self.ask(question, |delivery| match delivery {
+            Delivery::Approval(is_approved) => Some(is_approved),
+            _ => None,
+        });
+        answer == Some(true)
     }
 
     /// Asks the controller which packages later tasks install.
     fn later_packages(&mut self) -> Vec<String> {
-        if self
-            .events
-            .send(Event::send(FromAgent::NeedBlob {
-                hash: LATER_PACKAGES_REQUEST.into(),
-                most: u64::MAX,
-            }))
-            .is_err()
-        {
-            return Vec::new();
-        }
-        // Anything else is left over from an abandoned transfer.
-        match self
-            .chunks
-            .iter()
-            .find(|chunk| chunk.hash == LATER_PACKAGES_REQUEST)
-            .map(|chunk| chunk.data)
-        {
-            Some(ChunkData::Bytes(names, _)) => {
-                String::from_utf8_lossy(&names).lines().map(str::to_owned).collect()
-            }
-            _ => Vec::new(),
-        }
+        let answer = self.ask(FromAgent::NeedLaterPackages, |delivery| match delivery {
+            Delivery::LaterPackages(names) => Some(names),
+            _ => None,
+        });
+        answer.unwrap_or_default()
     }
 }
 
@@ -412,16 +395,12 @@ mod tests {
                             .into_iter()
                             .map(|hash| SmallBlob { data: wrong(&hash), hash })
                             .collect();
-                        send.send(ContentChunk {
-                            hash: String::new(),
-                            data: ChunkData::SmallBlobs(all),
-                        })
-                        .unwrap();
+                        send.send(Delivery::SmallBlobs(all)).unwrap();
                     }
                     FromAgent::NeedBlob { hash, .. } => {
                         single += 1;
                         let data = ChunkData::Bytes(known[&hash].clone(), true);
-                        send.send(ContentChunk { hash, data }).unwrap();
+                        send.send(Delivery::Chunk { hash, data }).unwrap();
                     }
                     other => panic!("{other:?}"),
                 }

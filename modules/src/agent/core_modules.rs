@@ -2,7 +2,7 @@
 //! slows down the first connection to every host.
 
 use contract::module::Module;
-use protocol::messages::Request;
+use protocol::wire::{Operation, Request};
 
 const CORE: &[Module] = &[
     system::accounts::authorized_key::MODULE,
@@ -44,16 +44,19 @@ pub(super) fn can_handle(request: &Request) -> bool {
         .values()
         .filter_map(|value| value.reveal().as_str())
         .any(|text| text.contains("://"));
-    request.undo.is_none()
-        && !host::ledger::needs_full_agent(request)
-        && find(&request.module).is_some()
-        && !has_url
+    match &request.operation {
+        Operation::RunModule => find(&request.module).is_some() && !has_url,
+        Operation::QueryLedger(query) => !query.needs_full_agent,
+        Operation::JournalOnly => true,
+        Operation::InjectDrift(_) | Operation::PruneTask(_) => false,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::registry;
+    use protocol::wire::{Mode, Permission};
 
     #[test]
     fn other_modules_and_downloads_need_the_full_agent() {
@@ -66,7 +69,7 @@ mod tests {
         ] {
             let args = [("deb".into(), argument.into())].into_iter().collect();
             assert_eq!(
-                can_handle(&Request { module: module.into(), args, ..Request::default() }),
+                can_handle(&Request::for_module(0, module, args, Mode::Apply, Permission::Any)),
                 expected,
                 "{module} {argument}"
             );

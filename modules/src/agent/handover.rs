@@ -13,8 +13,8 @@ use host::files::sync_directories;
 use host::replacement::{self, HostHandover};
 use host::rollback;
 use host::state::run_lock;
-use protocol::messages::{FULL_AGENT_BLOB_PREFIX, FromAgent};
 use protocol::outcome::Failure;
+use protocol::wire::FromAgent;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::io;
@@ -57,8 +57,8 @@ impl Handover {
 
 /// The full agent as received from the controller.
 struct ReceivedAgent {
-    /// Its file name, which includes its digest.
-    name: String,
+    /// The SHA-256 of the executable, in hex.
+    hash: String,
     /// Its bytes, compressed with zstd.
     compressed: Vec<u8>,
     /// No input is read until this is dropped.
@@ -81,7 +81,7 @@ pub(super) struct Download {
 impl Download {
     /// Adds a chunk of the full agent's binary. After the last one it blocks, so that the rest of
     /// the input is left for the full agent, and returns only if the handover fails.
-    pub(super) fn add_chunk(&mut self, name: String, chunk: &[u8], is_last: bool) -> Option<()> {
+    pub(super) fn add_chunk(&mut self, hash: String, chunk: &[u8], is_last: bool) -> Option<()> {
         self.compressed.extend_from_slice(chunk);
         if !is_last {
             return Some(());
@@ -89,7 +89,7 @@ impl Download {
         let (pause, paused) = mpsc::channel();
         self.to_runner
             .send(Ok(ReceivedAgent {
-                name,
+                hash,
                 compressed: std::mem::take(&mut self.compressed),
                 pause,
             }))
@@ -119,19 +119,17 @@ impl FullAgentFetcher {
             ))
         };
         // If the receiver is gone, the download below fails too.
-        let _ = events.send(Event::send(FromAgent::NeedBlob {
-            hash: FULL_AGENT_BLOB_PREFIX.to_owned(),
-            most: u64::MAX,
-        }));
+        let _ = events.send(Event::send(FromAgent::NeedFullAgent));
         let received =
             self.downloads.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
-        let ReceivedAgent { name, compressed, pause } = received.map_err(|why| failure(&why))?;
+        let ReceivedAgent { hash, compressed, pause } = received.map_err(|why| failure(&why))?;
         let program = zstd::decode_all(&compressed[..]).map_err(|e| failure(&e.to_string()))?;
-        if name != format!("{FULL_AGENT_BLOB_PREFIX}{:x}", Sha256::digest(&program)) {
+        if hash != format!("{:x}", Sha256::digest(&program)) {
             return Err(failure("it arrived damaged")
                 .hint("was its file on the controller replaced during the run? Run again"));
         }
-        Ok(VerifiedFullAgent { name, program, _pause: pause })
+        // The controller's bootstrap script looks for it under the same name.
+        Ok(VerifiedFullAgent { name: format!("agent-{hash}"), program, _pause: pause })
     }
 }
 

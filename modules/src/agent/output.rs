@@ -3,8 +3,9 @@
 //! many tasks do.
 
 use super::work::failure_response;
-use protocol::messages::{self, FromAgent};
+use protocol::messages;
 use protocol::outcome::Failure;
+use protocol::wire::FromAgent;
 use std::io::{self, BufWriter, Write};
 use std::time::{Duration, Instant};
 
@@ -69,14 +70,16 @@ impl<W: Write> MessageWriter<W> {
 /// this.
 fn encode_frame(message: FromAgent) -> io::Result<Vec<u8>> {
     match (messages::encode(&message), message) {
-        (Err(error), FromAgent::Done(response)) if error.kind() == io::ErrorKind::InvalidData => {
+        (Err(error), FromAgent::Done(done)) if error.kind() == io::ErrorKind::InvalidData => {
             let failure = Failure::new(format!("the module's result is too large to send: {error}"))
                 .hint("the changes were not rolled back; make the command write its output to a file instead");
-            let (id, changes) = (response.id, response.changes);
-            messages::encode(&FromAgent::Done(failure_response(id, failure.clone(), changes)))
-                .or_else(|_| {
-                    messages::encode(&FromAgent::Done(failure_response(id, failure, Vec::new())))
-                })
+            let (id, changes) = (done.response.id, done.response.changes);
+            messages::encode(&FromAgent::Done(
+                failure_response(id, failure.clone(), changes).into(),
+            ))
+            .or_else(|_| {
+                messages::encode(&FromAgent::Done(failure_response(id, failure, Vec::new()).into()))
+            })
         }
         (frame, _) => frame,
     }

@@ -17,8 +17,8 @@ pub fn full_agent_main() -> ExitCode {
 /// task needs it. `--claim` identifies the run for which it locks the host at startup.
 pub fn core_agent_main() -> ExitCode {
     run("core agent", |args| match args {
-        ["agent"] => Some(super::core_main(None)),
-        ["agent", "--claim", claim] => Some(super::core_main(Some(claim))),
+        ["agent"] => Some(super::run_core_agent(None)),
+        ["agent", "--claim", claim] => Some(super::run_core_agent(Some(claim))),
         _ => None,
     })
 }

@@ -8,15 +8,16 @@ use host::files::sync_directories;
 use host::ledger::ModuleRegistry;
 use host::rollback;
 use host::state::{applied_plans, journal, ledger_file, pending_handlers, run_lock, store};
-use protocol::ledger::Run;
-use protocol::messages::{FromAgent, QueuePosition, Request, Response, Status, ToAgent};
+use host::unstable::handle_handler_query;
+use protocol::messages::{QueuePosition, Response, Status};
+use protocol::wire::{FromAgent, Request, ToAgent};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, sync_channel};
 use std::time::{Duration, Instant};
-use system::packages::batching::{queued_packages, wait_for_queued_installs};
+use system::unstable::{queued_packages, wait_for_queued_installs};
 
 /// The state of the runner thread.
 #[derive(Default, Serialize, Deserialize)]
@@ -36,7 +37,7 @@ fn is_refused(request: &Request, failed: Option<QueuePosition>, run_stopped: &At
             position.failures <= failed.failures && position.number != failed.number
         })
     };
-    request.turn.is_some_and(|position| {
+    request.queue_position.is_some_and(|position| {
         position.ahead && (missed_failure(position) || run_stopped.load(Ordering::Relaxed))
     })
 }
@@ -45,7 +46,7 @@ fn is_refused(request: &Request, failed: Option<QueuePosition>, run_stopped: &At
 /// sent immediately. So is everything before a task that may cut the connection, or the controller
 /// would blame the earlier task.
 pub(super) fn can_batch(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
-    let next_keeps_connection = matches!(next, Some(ToAgent::Run(next)) if !next.live || crate::registry::traits(&next.module).only_touches_files);
+    let next_keeps_connection = matches!(next, Some(ToAgent::Run(next)) if !next.is_live() || crate::registry::traits(&next.module).only_touches_files);
     next_keeps_connection
         && matches!(response.status, Status::Done)
         && (!live || response.changes.is_empty())
@@ -89,7 +90,7 @@ pub(super) fn process_messages(
             ToAgent::Run(request) => {
                 !is_refused(request, last_failed, run_stopped) && !core_modules::can_handle(request)
             }
-            ToAgent::MayRun { request, .. } => !core_modules::can_handle(request),
+            ToAgent::PlanConditionalTask { request, .. } => !core_modules::can_handle(request),
             _ => false,
         };
         let mut fetch_failure = None;
@@ -117,31 +118,29 @@ pub(super) fn process_messages(
                     request = request.id,
                     "refused a speculative request: an earlier one failed or the run is stopping"
                 );
-                Event::send(FromAgent::Done(Response {
-                    id: request.id,
-                    status: Status::Refused,
-                    ..Response::default()
-                }))
+                Event::send(FromAgent::Done(
+                    Response { id: request.id, status: Status::Refused, ..Response::default() }
+                        .into(),
+                ))
             }
             ToAgent::Run(request) if let Some(failure) = fetch_failure => {
-                last_failed = request.turn.or(last_failed);
-                Event::send(FromAgent::Done(work::failure_response(
-                    request.id,
-                    failure,
-                    Vec::new(),
-                )))
+                last_failed = request.queue_position.or(last_failed);
+                Event::send(FromAgent::Done(
+                    work::failure_response(request.id, failure, Vec::new()).into(),
+                ))
             }
             ToAgent::Run(request) => {
-                let timeout = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
+                let timeout = (request.timeout_seconds > 0)
+                    .then(|| Duration::from_secs(request.timeout_seconds));
                 let _ = events.send(Event::Started(RunningStep {
                     id: request.id,
                     module: request.module.clone(),
                     timeout,
                     started_at: Instant::now(),
                 }));
-                let (queue_position, live) = (request.turn, request.live);
-                if let Some(directory) = &request.folder
-                    && !host::ledger::is_query(&request)
+                let (queue_position, live) = (request.queue_position, request.is_live());
+                if let Some(directory) = &request.directory
+                    && !request.is_for_ledger()
                 {
                     // Another user may not have access to the directory, and then stays in the
                     // current one.
@@ -163,12 +162,13 @@ pub(super) fn process_messages(
                     request = request.id,
                     module = request.module,
                     live,
-                    has_secrets = request.secret,
+                    has_secrets = request.has_secrets,
                     "running a module"
                 );
                 let started = Instant::now();
-                super::log::set_muted(request.secret);
-                let response = handle_request(find, &mut host, *request, timeout, &mut records);
+                super::log::set_muted(request.has_secrets);
+                let completion = handle_request(find, &mut host, *request, timeout, &mut records);
+                let response = &completion.response;
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 shutdown::set_step_in_progress(false);
@@ -181,12 +181,12 @@ pub(super) fn process_messages(
                     last_failed = queue_position.or(last_failed);
                 }
                 waiting.extend(jobs.try_iter());
-                match can_batch(&response, live, waiting.front()) {
-                    true => Event::SendBatched(Box::new(FromAgent::Done(response))),
-                    false => Event::send(FromAgent::Done(response)),
+                match can_batch(response, live, waiting.front()) {
+                    true => Event::SendBatched(Box::new(FromAgent::Done(completion))),
+                    false => Event::send(FromAgent::Done(completion)),
                 }
             }
-            ToAgent::Close { run, well: has_succeeded } => {
+            ToAgent::RecordRunEnd { run, has_succeeded } => {
                 let close_result = records.ledger.close(
                     &mut host,
                     ModuleRegistry {
@@ -206,41 +206,39 @@ pub(super) fn process_messages(
                     .map(|why| format!("this run could not be recorded in the ledger: {why}"));
                 let messages: Vec<String> =
                     ledger_error.into_iter().chain(store::take_notices()).collect();
-                Event::send(FromAgent::Closed(
+                Event::send(FromAgent::RunEndRecorded(
                     Some(messages.join("\n")).filter(|messages| !messages.is_empty()),
                 ))
             }
-            ToAgent::Stand(step) => {
+            ToAgent::MarkFailureFinal(step) => {
                 records.journal.mark_failure_final(&step);
                 continue;
             }
-            ToAgent::LookAtGuard { id, disarm } => {
-                Event::send(FromAgent::Guard(rollback::check_timer(&id, disarm)))
+            ToAgent::CheckRollbackTimer { id, disarm } => {
+                Event::send(FromAgent::RollbackTimerState(rollback::check_timer(&id, disarm)))
             }
-            ToAgent::LetIn(id) => {
-                Event::send(FromAgent::LetIn(rollback::access::open_ssh_port(&mut host, &id)))
+            ToAgent::OpenSshPort(id) => Event::send(FromAgent::SshPortOpened(
+                rollback::access::open_ssh_port(&mut host, &id),
+            )),
+            ToAgent::PredictLockout => Event::send(FromAgent::PredictedLockout(
+                rollback::access::predicted_lockout(&mut host),
+            )),
+            ToAgent::FindInterruptedRuns(project) => {
+                Event::send(FromAgent::InterruptedRuns(journal::interrupted_runs(&project)))
             }
-            ToAgent::WouldShut => {
-                Event::send(FromAgent::WouldShut(rollback::access::predicted_lockout(&mut host)))
+            ToAgent::RecordPlanUse { plan, run, when, by } => Event::send(
+                FromAgent::PlanUseRecorded(applied_plans::claim_plan(&plan, &run, &when, &by)),
+            ),
+            ToAgent::FindPlanUse(plan) => {
+                Event::send(FromAgent::PlanUse(applied_plans::find(&plan)))
             }
-            ToAgent::FindBroken(project) => {
-                Event::send(FromAgent::Broken(journal::interrupted_runs(&project)))
-            }
-            ToAgent::UsePlan { plan, run, when, by } => {
-                Event::send(FromAgent::PlanUsed(applied_plans::claim_plan(&plan, &run, &when, &by)))
-            }
-            ToAgent::FindPlan(plan) => {
-                Event::send(FromAgent::PlanFound(applied_plans::find(&plan)))
-            }
-            ToAgent::FinishPlan(plan) => {
+            ToAgent::MarkPlanApplied(plan) => {
                 // If this fails, applying the plan again is refused, instead of being reported as
                 // already done.
                 let _ = applied_plans::mark_fully_applied(&plan);
                 continue;
             }
-            ToAgent::FindUndeclared(run) if run == Run::default() => {
-                Event::send(FromAgent::Undeclared(ledger_file::names(user)))
-            }
+            ToAgent::FindTaskOwners => Event::send(FromAgent::Undeclared(ledger_file::names(user))),
             ToAgent::FindUndeclared(run) => {
                 let executed_tasks = records.ledger.as_version1(&mut records.journal, &run);
                 Event::send(FromAgent::Undeclared(ledger_file::undeclared(
@@ -258,14 +256,12 @@ pub(super) fn process_messages(
                 records.journal.claim = Some(claim);
                 Event::send(FromAgent::Locked(lock_answer))
             }
-            ToAgent::ReadLedger => {
-                let read = ledger_file::read();
-                let damaged = read.as_ref().err().cloned();
-                Event::send(FromAgent::Ledger {
-                    ledger: read.unwrap_or_default(),
-                    roots: ledger_file::is_kept_by_root(),
-                    damaged,
-                })
+            ToAgent::ReadLedger => Event::send(FromAgent::Ledger {
+                ledger: ledger_file::read(),
+                root_has_ledger: ledger_file::is_kept_by_root(),
+            }),
+            ToAgent::QueryHandlers(query) => {
+                Event::send(FromAgent::Handlers(handle_handler_query(&query)))
             }
             ToAgent::TakeOverlay => Event::send(FromAgent::Overlay(host.export_overlay())),
             ToAgent::PutOverlay(bytes) => match host.import_overlay(&bytes) {
@@ -275,21 +271,21 @@ pub(super) fn process_messages(
                     "cannot read the planned state of this host",
                 )),
             },
-            ToAgent::LeaveOpen { path, why } => {
-                host.mark_content_unknown(path.as_deref(), &why);
+            ToAgent::MarkUnknown { path, cause } => {
+                host.mark_content_unknown(path.as_deref(), &cause);
                 continue;
             }
-            ToAgent::MayRun { request, what } => {
-                plan_conditional_task(find, &mut host, *request, &what);
+            ToAgent::PlanConditionalTask { request, description } => {
+                plan_conditional_task(find, &mut host, *request, &description);
                 continue;
             }
-            ToAgent::Settle(finished_handlers) => {
+            ToAgent::ClearHandlers(finished_handlers) => {
                 // If a handler cannot be removed, it runs again, which is safer than not running.
                 let _ = pending_handlers::file_path()
                     .map(|file| pending_handlers::remove(&file, &finished_handlers));
                 continue;
             }
-            ToAgent::Forget => {
+            ToAgent::DeleteJournal => {
                 records.journal.delete_completed();
                 continue;
             }
@@ -300,15 +296,20 @@ pub(super) fn process_messages(
                 let _ = events.send(Event::Stopped);
                 return;
             }
-            ToAgent::Blob { .. }
+            ToAgent::Begin
+            | ToAgent::FullAgent { .. }
+            | ToAgent::NoFullAgent(_)
+            | ToAgent::Approval(_)
+            | ToAgent::LaterPackages(_)
+            | ToAgent::Blob { .. }
             | ToAgent::LargeBlob { .. }
             | ToAgent::NoBlob { .. }
             | ToAgent::SmallBlobs(_)
             | ToAgent::PackageFiles(_)
             | ToAgent::FindPackageFiles(_)
-            | ToAgent::PutBack(_)
-            | ToAgent::Hold
-            | ToAgent::Beat => continue,
+            | ToAgent::RollBackAccess(_)
+            | ToAgent::HoldPipelinedRequests
+            | ToAgent::Heartbeat => continue,
         };
         if events.send(event).is_err() {
             return;

@@ -4,9 +4,10 @@ use super::*;
 use contract::module::Effects;
 use host::Command;
 use host::files::{Content, DesiredPath, Entry};
-use protocol::messages::{QueuePosition, Request, Response, Status};
+use protocol::messages::{QueuePosition, Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use protocol::wire::{Completion, Mode, Permission, Request};
 use std::io::{PipeReader, PipeWriter};
 use std::path::Path;
 
@@ -90,6 +91,14 @@ fn find(name: &str) -> Option<&'static Module> {
     MODULES.iter().find(|m| m.name == name)
 }
 
+fn mode(live: bool) -> Mode {
+    if live { Mode::Apply } else { Mode::PLAN }
+}
+
+fn request(module: &str, mode: Mode) -> Request {
+    Request::for_module(7, module, Map::default(), mode, Permission::Any)
+}
+
 /// A fake controller.
 struct FakeController {
     to_agent: PipeWriter,
@@ -115,37 +124,26 @@ impl FakeController {
             )
         });
         let hello = protocol::messages::read_frame(&mut from_agent).expect("a message");
-        assert!(matches!(hello, Some(FromAgent::Hello { user, .. }) if !user.is_empty()));
+        assert!(matches!(hello, Some(FromAgent::Hello(Hello { user, .. })) if !user.is_empty()));
         FakeController { to_agent, from_agent, agent }
     }
     fn send(&mut self, message: &ToAgent) {
         protocol::messages::write_frame(&mut self.to_agent, message).expect("sent");
     }
     fn send_task(&mut self, module: &str, args: &[(&str, &str)], live: bool, timeout: u64) {
-        self.request(module, args, live, timeout, false);
+        self.request(module, args, mode(live), timeout);
     }
     fn send_live_task_in_plan(&mut self, module: &str, args: &[(&str, &str)]) {
-        self.request(module, args, true, 0, true);
+        self.request(module, args, Mode::ApplyDuringPlan, 0);
     }
-    fn request(
-        &mut self,
-        module: &str,
-        args: &[(&str, &str)],
-        live: bool,
-        timeout: u64,
-        aside: bool,
-    ) {
+    fn request(&mut self, module: &str, args: &[(&str, &str)], mode: Mode, timeout_seconds: u64) {
         let args = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect();
         let environment = vec![("E".into(), "env".into())];
         self.send(&ToAgent::Run(Box::new(Request {
-            id: 7,
-            module: module.into(),
             args,
-            live,
-            aside,
             environment,
-            timeout,
-            ..Request::default()
+            timeout_seconds,
+            ..request(module, mode)
         })));
     }
     fn receive(&mut self) -> FromAgent {
@@ -155,7 +153,7 @@ impl FakeController {
     }
     fn receive_response(&mut self) -> Response {
         match self.receive() {
-            FromAgent::Done(response) => response,
+            FromAgent::Done(completion) => completion.response,
             other => panic!("{other:?}"),
         }
     }
@@ -183,7 +181,7 @@ fn consecutive_responses_share_one_write() {
             Ok(())
         }
     }
-    let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }));
+    let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }.into()));
     let (to_main, events) = channel();
     for event in [
         Event::SendBatched(done(1)),
@@ -207,9 +205,7 @@ fn consecutive_responses_share_one_write() {
 
 #[test]
 fn responses_are_flushed_on_changes_and_before_programs() {
-    let next = |module: &str, live| {
-        ToAgent::Run(Box::new(Request { module: module.into(), live, ..Request::default() }))
-    };
+    let next = |module: &str, live| ToAgent::Run(Box::new(request(module, mode(live))));
     let (quiet, file) = (Response::default(), next("file", true));
     let change = protocol::change::Change::new(protocol::change::Action::Create, "file", "/a");
     let changed = Response { changes: vec![change], ..Response::default() };
@@ -265,14 +261,11 @@ fn pipelined_requests_are_refused_after_a_failure() {
     let mut engine = FakeController::start();
     let mut run_task = |module: &str, number, failures, ahead| {
         let args = [(Value::str("word"), Value::str("a"))].into_iter().collect();
-        let turn = Some(QueuePosition { number, failures, ahead });
+        let queue_position = Some(QueuePosition { number, failures, ahead });
         engine.send(&ToAgent::Run(Box::new(Request {
-            id: 7,
-            module: module.into(),
             args,
-            live: true,
-            turn,
-            ..Request::default()
+            queue_position,
+            ..request(module, Mode::Apply)
         })));
         engine.receive_response().status
     };
@@ -285,14 +278,9 @@ fn pipelined_requests_are_refused_after_a_failure() {
         "it was on its way all the time"
     );
     assert!(matches!(run_task("echo", 3, 1, true), Status::Done));
-    engine.send(&ToAgent::Hold);
-    let turn = Some(QueuePosition { number: 4, failures: 1, ahead: true });
-    engine.send(&ToAgent::Run(Box::new(Request {
-        id: 7,
-        module: "echo".into(),
-        turn,
-        ..Request::default()
-    })));
+    engine.send(&ToAgent::HoldPipelinedRequests);
+    let queue_position = Some(QueuePosition { number: 4, failures: 1, ahead: true });
+    engine.send(&ToAgent::Run(Box::new(Request { queue_position, ..request("echo", Mode::PLAN) })));
     assert!(matches!(engine.receive_response().status, Status::Refused), "the run was stopped");
     engine.stop();
 }
@@ -340,11 +328,10 @@ fn fatal_panic_fails_the_running_task() {
         protocol::messages::read_frame(&mut engine.from_agent).ok().flatten()
     })
     .collect();
-    let [FromAgent::BreaksOff, FromAgent::Done(Response { status: Status::Failed(failure), .. })] =
-        &output[..]
-    else {
+    let [FromAgent::Aborting, FromAgent::Done(Completion { response, .. })] = &output[..] else {
         panic!("{output:?}");
     };
+    let Status::Failed(failure) = &response.status else { panic!("{response:?}") };
     assert_eq!(failure.message, "the module `break` crashed: at the seams");
     assert!(engine.agent.join().unwrap().is_err());
 }
@@ -499,7 +486,7 @@ fn large_plans_stream_their_changes() {
                     streamed.truncate(after);
                     streamed.extend(changes);
                 }
-                FromAgent::Done(response) => break response,
+                FromAgent::Done(completion) => break completion.response,
                 other => panic!("{other:?}"),
             }
         };

@@ -8,19 +8,20 @@ use contract::module::{Foresight, Module};
 use host::Host;
 use host::files::private_text::TextSource;
 use host::files::sync_new_files;
-use host::ledger::{self, ModuleRegistry, RunLog, TaskSecrets, TrackedTask};
+use host::ledger::{ModuleRegistry, RunLog, TaskSecrets};
 use host::overlay::creators::{HostObject, PossibleEffects};
 use host::processes::background;
 use host::processes::background::Job;
-use host::state::handler_queries::HandlerQuery;
 use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
-use host::state::pending_handlers::Notifier;
 use host::state::{ledger_file, leftovers, store};
+use host::unstable::{
+    begin_undo_recording, end_undo_recording, handle_ledger_request, tracked_task,
+};
 use protocol::change::{Action, Change, ResourcePattern};
-use protocol::messages::{InterruptedStepState, Request, Response, Status};
+use protocol::messages::{InterruptedStepState, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::wire::{Completion, Mode, Operation, Request, released};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -37,14 +38,11 @@ pub(super) struct RunRecords {
     /// The secrets in the arguments of the current request.
     #[serde(skip)]
     secrets: TaskSecrets,
-    /// The task to store with the handlers of the current request.
-    #[serde(skip)]
-    notifier: Option<Notifier>,
 }
 
 /// Plans a task, and applies a live request only if it touches one of the targeted resources
-/// (`request.only`), which the response then lists in `met`. Otherwise no changes are reported, but
-/// later tasks see the plan.
+/// (`request.targets`), which the response then lists in `met`. Otherwise no changes are reported,
+/// but later tasks see the plan.
 fn run_if_targeted(
     find: ModuleLookup,
     host: &mut Host,
@@ -52,9 +50,13 @@ fn run_if_targeted(
     timeout: Option<Duration>,
     records: &mut RunRecords,
 ) -> Response {
-    let targets = request.only.clone().unwrap_or_default();
-    let planned =
-        Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
+    let targets = request.targets.clone().unwrap_or_default();
+    let planned = Request {
+        mode: request.mode.simulated(),
+        record: None,
+        notified_handlers: Vec::new(),
+        ..request.clone()
+    };
     let (mut response, (resources, _)) =
         execute_with_rollback_timer(find, host, planned, timeout, records);
     let is_touched = |target: &&ResourcePattern| {
@@ -74,11 +76,11 @@ fn run_if_targeted(
         }
         return response;
     }
-    let response = if request.live {
+    let response = if request.is_live() {
         execute_with_rollback_timer(
             find,
             host,
-            Request { aside: true, ..request },
+            Request { mode: Mode::ApplyDuringPlan, ..request },
             timeout,
             records,
         )
@@ -96,20 +98,18 @@ pub(super) fn handle_request(
     mut request: Request,
     timeout: Option<Duration>,
     records: &mut RunRecords,
-) -> Response {
-    if let Some(response) = HandlerQuery::handle(&request) {
-        return response;
-    }
-    records.notifier = Notifier::take_from(&mut request);
-    if request.live {
+) -> Completion {
+    if request.is_live() {
         leftovers::enable_tracking();
     }
-    let is_probe = Review::is_probe(&request);
-    host.restrict_to_review(request.id, Review::take_from(&mut request));
-    records.secrets = TaskSecrets::take_from(&mut request);
+    let is_probe = request.is_probe();
+    host.restrict_to_review(request.id, request.take_review());
+    records.secrets = std::mem::take(&mut request.secrets).into();
     let traits = registry::traits(&request.module);
-    host.begin_undo_recording(&mut request, &records.secrets, traits);
-    let text_source = if ledger::is_query(&request) {
+    if let Some(recording) = request.undo_recording.take() {
+        begin_undo_recording(host, recording, &records.secrets, traits);
+    }
+    let text_source = if request.is_for_ledger() {
         TextSource::Records
     } else if traits.owns_files {
         TextSource::Task
@@ -117,11 +117,12 @@ pub(super) fn handle_request(
         TextSource::Arguments(request.args.clone())
     };
     host.set_text_source(text_source, records.secrets.hides_diff());
-    if let Some(directory) = &request.folder {
+    if let Some(directory) = &request.directory {
         host.set_project_directory(directory);
     }
-    let mut response = if ledger::is_query(&request) {
-        records.ledger.handle_query(
+    let mut completion = if request.is_for_ledger() {
+        handle_ledger_request(
+            &mut records.ledger,
             host,
             ModuleRegistry {
                 run: &|host, name, args| run_module(find, host, name, args),
@@ -131,18 +132,18 @@ pub(super) fn handle_request(
             &request,
         )
     } else {
-        // Check mode (`fresh`) and drift checks (`remembered`) produce no plan to review.
-        let is_for_review = !request.live && !request.fresh && !request.remembered;
+        // Check mode and drift checks produce no plan to review.
+        let is_for_review = matches!(request.mode, Mode::Plan { .. });
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         if is_for_review {
             removal_size::add_file_counts(&mut response.changes);
         }
-        response
+        response.into()
     };
-    host.restrict_to_review(response.id, None);
-    host.end_undo_recording(&mut response);
-    response.warnings.extend(store::take_notices());
-    response
+    host.restrict_to_review(completion.response.id, None);
+    end_undo_recording(host, &mut completion);
+    completion.response.warnings.extend(store::take_notices());
+    completion
 }
 
 /// Runs a request and journals its result. On resume, returns the journalled result instead if the
@@ -151,14 +152,13 @@ pub(super) fn handle_request(
 fn run_or_resume(
     find: ModuleLookup,
     host: &mut Host,
-    mut request: Request,
+    request: Request,
     is_probe: bool,
     timeout: Option<Duration>,
     records: &mut RunRecords,
 ) -> Response {
-    let (id, live) = (request.id, request.live);
-    let are_probes_outdated = request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some();
-    if request.only.is_some() {
+    let (id, live) = (request.id, request.is_live());
+    if request.targets.is_some() {
         return run_if_targeted(find, host, request, timeout, records);
     }
     let Some(step) = request.step.clone() else {
@@ -177,7 +177,7 @@ fn run_or_resume(
     }
     let finished = if step.resumes { records.journal.journalled_result(&step) } else { None };
     let interrupted_state = finished.as_ref().and_then(|finished| finished.response.earlier);
-    let is_outdated = are_probes_outdated && records.journal.is_unconfirmed(&step);
+    let is_outdated = request.are_probes_outdated && records.journal.is_unconfirmed(&step);
     match finished {
         Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
             records
@@ -190,8 +190,7 @@ fn run_or_resume(
         None if step.asks => return Response { id, ..Response::default() },
         _ => {}
     }
-    let is_read_only =
-        find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
+    let is_read_only = only_reads(find, &request);
     // A change that was started before the interruption may be complete by now, but must still be
     // reported as a change.
     let had_begun = step.resumes
@@ -223,6 +222,12 @@ fn run_or_resume(
     Response { earlier, ..response }
 }
 
+/// Returns true if a request can neither change nor declare a resource.
+fn only_reads(find: ModuleLookup, request: &Request) -> bool {
+    matches!(request.operation, Operation::JournalOnly)
+        || find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads)
+}
+
 /// Returns true if a finished step's resources are still as it left them, as far as can be checked
 /// without changing anything. Those that the journal cannot verify (`finished.open`) are checked by
 /// planning the task again.
@@ -235,7 +240,10 @@ fn is_still_valid(
     if request.module == background::ASYNC_WRAPPER_MODULE {
         return host.is_job_running_or_finished(&finished.response.returns);
     }
-    if finished.touched || finished.open.is_empty() {
+    if finished.touched
+        || finished.open.is_empty()
+        || matches!(request.operation, Operation::JournalOnly)
+    {
         return !finished.touched;
     }
     let plan = host.suspend_plan();
@@ -262,7 +270,7 @@ fn execute_with_rollback_timer(
     timeout: Option<Duration>,
     records: &mut RunRecords,
 ) -> (Response, StepEffects) {
-    let Some(guard) = request.guard.clone() else {
+    let Some(guard) = request.rollback_timer.clone() else {
         return execute_request(find, host, request, timeout, records);
     };
     let id = request.id;
@@ -279,13 +287,12 @@ fn execute_with_rollback_timer(
             StepEffects::default(),
         ),
     };
-    let (module, live) = (request.module.clone(), request.live);
+    let (module, live) = (request.module.clone(), request.is_live());
     let plan = live.then(|| host.suspend_plan());
     let planned = Request {
-        live: false,
-        aside: false,
+        mode: request.mode.simulated(),
         record: request.record.clone().filter(|_| !live),
-        owes: Vec::new(),
+        notified_handlers: Vec::new(),
         ..request.clone()
     };
     let (response, effects) = execute_request(find, host, planned, timeout, records);
@@ -311,8 +318,8 @@ fn execute_with_rollback_timer(
 /// The return values that depend on a file's content.
 const CONTENT_RETURN_VALUES: [&str; 3] = ["checksum", "md5sum", "size"];
 
-/// Runs one request on the host (a module, an undo or the start of an async job), as a plan or
-/// live. Returns its response with its journal and ledger records.
+/// Runs one request on the host (a module, injected drift or the start of an async job), as a plan
+/// or live. Returns its response with its journal and ledger records.
 fn execute_request(
     find: ModuleLookup,
     host: &mut Host,
@@ -321,80 +328,84 @@ fn execute_request(
     records: &mut RunRecords,
 ) -> (Response, StepEffects) {
     if request.module == background::ASYNC_WRAPPER_MODULE {
-        return (start_async_job(find, host, request, records), StepEffects::default());
+        return (start_async_job(find, host, request), StepEffects::default());
     }
     let tracked =
-        TrackedTask::of(&request, registry::traits(&request.module), records.secrets.clone())
+        tracked_task(&request, registry::traits(&request.module), records.secrets.clone())
             .map(|task| records.ledger.add_context(task));
+    let is_read_only = only_reads(find, &request);
     let Request {
         id,
+        operation,
+        mode,
         module,
         args,
-        live,
-        fresh: is_check_mode,
-        aside: runs_during_plan,
         environment,
-        owes: notified_handlers,
-        remembered: is_drift_check,
-        undo,
-        secret,
-        unseen: is_result_unused,
-        first: is_before_any_change,
-        declarer: task_id,
-        access: access_backup_id,
-        gaps: unknown_source,
-        covered: redacted_content,
-        looks: is_declared_read_only,
-        packages,
-        only: targets,
-        guard: rollback_timer,
+        notified_handlers,
+        notifier,
+        has_secrets,
+        is_result_unused,
+        is_before_any_change,
+        task_id,
+        access_backup_id,
+        placeholder_cause: unknown_source,
+        redacted_content,
+        reviewed_packages,
+        targets,
+        rollback_timer,
         ..
     } = request;
-    let suspended_plan = runs_during_plan.then(|| host.suspend_plan());
+    let live = mode.is_live();
+    let is_declared_read_only = matches!(
+        mode,
+        Mode::Plan { is_declared_read_only: true } | Mode::Check { is_declared_read_only: true }
+    );
+    let suspended_plan = (mode == Mode::ApplyDuringPlan).then(|| host.suspend_plan());
     let mut response = Response { id, ..Response::default() };
     host.begin_module_run(live, environment);
     tracked.into_iter().for_each(|task| host.track(task));
     host.owes = notified_handlers;
-    host.set_notifier(records.notifier.clone());
+    host.set_notifier(notifier);
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
-    host.secret = secret;
+    host.secret = has_secrets;
     redacted_content.into_iter().for_each(|text| host.set_redacted_content(text));
     host.unseen = is_result_unused;
     host.is_awaited = !is_before_any_change;
     host.declarer = task_id;
-    host.reviewed = packages;
+    host.reviewed = reviewed_packages;
     host.beginning = if live { records.start_entry.take() } else { None };
-    let overlay_before = (is_declared_read_only && !live).then(|| host.overlay().clone());
+    let overlay_before = is_declared_read_only.then(|| host.overlay().clone());
     // Changes that are inspected again below must not be streamed.
-    if !live
-        && !runs_during_plan
+    if matches!(mode, Mode::Plan { .. } | Mode::Check { .. })
         && !is_declared_read_only
-        && !is_drift_check
         && unknown_source.is_none()
-        && undo.is_none()
+        && matches!(operation, Operation::RunModule)
         && targets.is_none()
         && rollback_timer.is_none()
     {
         host.allow_streaming(id);
         host.is_uncounted = true;
     }
-    if is_drift_check {
+    if mode == Mode::DriftCheck {
         host.mark_as_drift_check();
     }
-    if is_check_mode {
+    if matches!(mode, Mode::Check { .. } | Mode::DriftCheck) {
         host.enter_check_mode();
     }
     if let Some(timeout) = timeout {
         host.set_timeout(timeout);
     }
-    let result = match undo {
-        Some(undo) => inject_drift::inject(find, &undo.task, host).map(|()| Outcome::new()),
-        None => host.run_with_review(&module, |host| run_module(find, host, &module, &args)),
+    let result = match operation {
+        Operation::InjectDrift(task) => {
+            inject_drift::inject(find, &task, host).map(|()| Outcome::new())
+        }
+        Operation::JournalOnly => Ok(Outcome::new()),
+        _ => host.run_with_review(&module, |host| run_module(find, host, &module, &args)),
     };
     // A drift check or a check-mode task only compares, which any user may do.
     let result = match host
         .take_missing_privilege()
-        .filter(|_| result.is_ok() && !live && !is_drift_check && !is_check_mode)
+        .filter(|_| result.is_ok() && matches!(mode, Mode::Plan { .. }))
     {
         Some(failure) => Err(failure.into()),
         None => result,
@@ -429,13 +440,12 @@ fn execute_request(
     if let Some(what) = unknown_source.as_ref().filter(|_| !live) {
         host.mark_partial_fields(&mut response.changes, what);
     }
-    if is_drift_check && !live {
+    if mode == Mode::DriftCheck {
         ledger_file::retain_touched(&mut response.changes);
     }
     response.access = host.finish_lockout_tracking();
     response.warnings = host.take_warnings();
     let effects = (host.take_declared_resources(), None);
-    let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
     let declaration =
         host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
     records.journal.set_next_declaration(declaration.clone().filter(|_| live));
@@ -536,23 +546,18 @@ fn retain_applied_changes(
 }
 
 /// Starts an async job in a detached process, and returns the response with its job id.
-fn start_async_job(
-    find: ModuleLookup,
-    host: &mut Host,
-    mut request: Request,
-    records: &RunRecords,
-) -> Response {
+fn start_async_job(find: ModuleLookup, host: &mut Host, mut request: Request) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
-    host.begin_module_run(request.live, request.environment.clone());
+    host.begin_module_run(request.is_live(), request.environment.clone());
     // The job itself might record its handlers only after they have run.
-    host.owes = std::mem::take(&mut request.owes);
-    host.set_notifier(records.notifier.clone());
-    let started = Job::from_request(host, request).and_then(|job| {
+    host.owes = std::mem::take(&mut request.notified_handlers);
+    host.set_notifier(request.notifier.take());
+    let started = Job::from_request(host, released::job_request(request)).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.
         if host.is_restricted_to_review() {
-            let Request { module, args, .. } = &job.request;
+            let (module, args) = (&job.request.module, &job.request.args);
             host.check_by_dry_run(module, |host| run_module(find, host, module, args))?;
         }
         host.persist_pending_handlers();

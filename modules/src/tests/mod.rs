@@ -15,7 +15,8 @@ mod untrusted_input;
 
 use contract::test_support::ModuleHarness;
 use protocol::change::Change;
-use protocol::messages::{Request, Status};
+use protocol::messages::Status;
+use protocol::wire::{Mode, Permission, Request};
 
 /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
 /// message on error.
@@ -25,7 +26,10 @@ fn plan_with_agent(
     args: serde_json::Value,
 ) -> Result<Vec<Change>, String> {
     let (args, environment) = (harness.arguments(&args), harness.environment.clone());
-    let request = Request { module: module.into(), args, environment, ..Request::default() };
+    let request = Request {
+        environment,
+        ..Request::for_module(0, module, args, Mode::PLAN, Permission::ReadOnly)
+    };
     let response = crate::agent::work::plan_request(&mut harness.host, request);
     match response.status {
         Status::Failed(failure) => Err(failure.message),

@@ -9,10 +9,9 @@ use contract::test_support::{ModuleHarness, SeededRandom};
 use host::accounts::{parse_group, parse_passwd};
 use host::clients::zookeeper;
 use host::overlay::Overlay;
-use protocol::messages::{
-    FromAgent, Request, Response, Status, ToAgent, compress_frame, encode, read_frame,
-};
+use protocol::messages::{Response, Status, compress_frame, encode, read_frame};
 use protocol::value::Value;
+use protocol::wire::{FromAgent, Mode, Permission, Request, ToAgent};
 use serde_json::json;
 use std::io::{self, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -92,17 +91,9 @@ fn zookeeper_response(code: i32, fields: &[u8]) -> Vec<u8> {
 }
 
 fn targets() -> Vec<Target> {
-    let request = Request {
-        id: 7,
-        module: "copy".into(),
-        args: Value::from_json(
-            &json!({"dest": "/x", "content": ["a", {"b": [1, 2.5, null, true]}]}),
-        )
-        .as_map()
-        .cloned()
-        .expect("a map"),
-        ..Request::default()
-    };
+    let args = json!({"dest": "/x", "content": ["a", {"b": [1, 2.5, null, true]}]});
+    let args = Value::from_json(&args).as_map().cloned().expect("a map");
+    let request = Request::for_module(7, "copy", args, Mode::Apply, Permission::Any);
     let response = Response {
         id: 7,
         status: Status::Unknown("why".into()),
@@ -112,7 +103,7 @@ fn targets() -> Vec<Target> {
     let frames = [
         encode(&ToAgent::Run(Box::new(request))),
         encode(&ToAgent::Stop),
-        encode(&FromAgent::Done(response)),
+        encode(&FromAgent::Done(response.into())),
     ];
     let frames = frames.into_iter().flat_map(|frame| {
         let frame = frame.expect("encoded");

@@ -3,6 +3,8 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+pub mod batching;
+
 pub(crate) mod commands {
     pub use host::processes::effects::{
         CommandEffects as Left, CommandEffects, left_by, left_by_task,

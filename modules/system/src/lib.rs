@@ -22,4 +22,6 @@ pub mod services;
 pub mod settings;
 pub mod source_control;
 pub mod storage;
+#[doc(hidden)]
+pub mod unstable;
 pub mod web;

@@ -4,7 +4,7 @@
 use super::Agent;
 use language::diagnostic::Result;
 use protocol::hash_map::HashMap;
-use protocol::messages::ToAgent;
+use protocol::wire::ToAgent;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
 
@@ -28,13 +28,13 @@ impl OverlayHolders {
         {
             match previous.is_alive() {
                 true => agent.put_overlay(previous.take_overlay().await?).await?,
-                // The previous agent's overlay was lost when it exited, so `LeaveOpen` marks
+                // The previous agent's overlay was lost when it exited, so `MarkUnknown` marks
                 // anything that is missing as unknown.
                 false => {
                     agent
-                        .send(&ToAgent::LeaveOpen {
+                        .send(&ToAgent::MarkUnknown {
                             path: None,
-                            why: "a task planned before the agent exited".into(),
+                            cause: "a task planned before the agent exited".into(),
                         })
                         .await?
                 }

@@ -8,8 +8,8 @@ use crate::package_files::PackageLists;
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
-use protocol::messages::{self, FromAgent, Response, Status, ToAgent};
-use protocol::review::{APPROVAL_REQUEST, APPROVED};
+use protocol::messages::{self, Response, Status};
+use protocol::wire::{FromAgent, ToAgent};
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -55,8 +55,11 @@ impl Reader {
         for (_, PendingRequest { id, reply, .. }) in pending.requests.drain() {
             let refused_response =
                 || Response { id, status: Status::Refused, ..Response::default() };
-            let _ =
-                reply.send(if none_started { Ok(refused_response()) } else { Err(error.clone()) });
+            let _ = reply.send(if none_started {
+                Ok(refused_response().into())
+            } else {
+                Err(error.clone())
+            });
         }
         for reply in pending.queries.drain(..).chain(pending.immediate_queries.drain(..)) {
             let _ = reply.send(Err(error.clone()));
@@ -67,7 +70,8 @@ impl Reader {
     /// content or package information.
     fn handle_message(&self, message: FromAgent) {
         match message {
-            FromAgent::Done(mut response) => {
+            FromAgent::Done(mut completion) => {
+                let response = &mut completion.response;
                 tracing::debug!(
                     host = self.host,
                     request = response.id,
@@ -81,7 +85,7 @@ impl Reader {
                         partial_changes.append(&mut response.changes);
                         response.changes = partial_changes;
                     }
-                    let _ = reply.send(Ok(response));
+                    let _ = reply.send(Ok(completion));
                 }
             }
             FromAgent::Changes { id, after, changes } => {
@@ -91,18 +95,19 @@ impl Reader {
                 }
             }
             // The agent announces that it is about to exit.
-            FromAgent::BreaksOff => lock(&self.pending).exit_error = Some(agent_exited_error()),
+            FromAgent::Aborting => lock(&self.pending).exit_error = Some(agent_exited_error()),
             // Replies to queries, which arrive in the order in which they were sent.
             answer @ (FromAgent::Overlay(_)
-            | FromAgent::Closed(_)
-            | FromAgent::Broken(_)
-            | FromAgent::Guard(_)
-            | FromAgent::LetIn(_)
-            | FromAgent::WouldShut(_)
+            | FromAgent::Handlers(_)
+            | FromAgent::RunEndRecorded(_)
+            | FromAgent::InterruptedRuns(_)
+            | FromAgent::RollbackTimerState(_)
+            | FromAgent::SshPortOpened(_)
+            | FromAgent::PredictedLockout(_)
             | FromAgent::Locked(_)
             | FromAgent::Undeclared(_)
-            | FromAgent::PlanUsed(_)
-            | FromAgent::PlanFound(_)
+            | FromAgent::PlanUseRecorded(_)
+            | FromAgent::PlanUse(_)
             | FromAgent::ProjectRenamed(_)
             | FromAgent::Ledger { .. }) => {
                 let reply = lock(&self.pending).queries.pop_front();
@@ -110,83 +115,53 @@ impl Reader {
                     let _ = reply.send(Ok(answer));
                 }
             }
-            FromAgent::PackageFiles(files) => {
+            answer @ (FromAgent::PackageFiles(_) | FromAgent::AccessRolledBack(_)) => {
                 let reply = lock(&self.pending).immediate_queries.pop_front();
                 if let Some(reply) = reply {
-                    let _ = reply.send(Ok(FromAgent::PackageFiles(files)));
+                    let _ = reply.send(Ok(answer));
                 }
             }
             FromAgent::NeedPackageFiles(names) => {
-                let (frames, packages) = (self.frames.clone(), self.packages.clone());
-                tokio::spawn(async move {
-                    let files = packages.find(names).await;
-                    if let Some((frames, answer)) = frames
-                        .upgrade()
-                        .zip(messages::encode(&ToAgent::PackageFiles(files.to_vec())).ok())
-                    {
-                        // If the agent has exited, it no longer needs a reply.
-                        let _ = frames.send(answer).await;
-                    }
+                let packages = self.packages.clone();
+                self.reply_with(async move {
+                    ToAgent::PackageFiles(packages.find(names).await.to_vec())
                 });
             }
-            FromAgent::NeedBlob { hash, .. } if hash == messages::FULL_AGENT_BLOB_PREFIX => {
+            FromAgent::NeedFullAgent => {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full_agent.clone()) {
                     tokio::spawn(async move { send_full_agent(&full, &frames).await });
                 }
             }
-            FromAgent::NeedBlob { hash, .. } if hash == messages::LATER_PACKAGES_REQUEST => {
+            FromAgent::NeedLaterPackages => {
                 // An agent runs requests in order, so the oldest is the current request.
                 let id = lock(&self.pending)
                     .requests
                     .iter()
                     .min_by_key(|(number, _)| **number)
                     .map(|(_, run)| run.id);
-                let (frames, later_packages) =
-                    (self.frames.clone(), self.callbacks.later_packages.clone());
-                tokio::spawn(async move {
-                    let names = tokio::task::spawn_blocking(move || later_packages.names(id))
-                        .await
-                        .unwrap_or_default();
-                    let answer = messages::encode(&ToAgent::Blob {
-                        hash,
-                        data: names.join("\n").into_bytes(),
-                        last: true,
-                    });
-                    if let Some((frames, answer)) = frames.upgrade().zip(answer.ok()) {
-                        let _ = frames.send(answer).await;
-                    }
+                let later_packages = self.callbacks.later_packages.clone();
+                self.reply_with(async move {
+                    let names = tokio::task::spawn_blocking(move || later_packages.names(id));
+                    ToAgent::LaterPackages(names.await.unwrap_or_default())
                 });
             }
-            FromAgent::NeedBlob { hash, .. } if hash == APPROVAL_REQUEST => {
-                let mut pending = lock(&self.pending);
-                let oldest = pending.requests.iter_mut().min_by_key(|(number, _)| **number);
-                let approval_request =
-                    oldest.map(|(_, run)| (run.id, std::mem::take(&mut run.partial_changes)));
-                let (frames, approvals) = (self.frames.clone(), self.callbacks.approvals.clone());
-                tokio::spawn(async move {
-                    let is_approved = match approval_request {
-                        Some((id, changes)) if !changes.is_empty() => {
-                            approvals.decide(id, changes).await
-                        }
+            FromAgent::NeedApproval { id, changes } => {
+                let id = lock(&self.pending).requests.get(&id).map(|request| request.id);
+                let approvals = self.callbacks.approvals.clone();
+                self.reply_with(async move {
+                    ToAgent::Approval(match id {
+                        Some(id) if !changes.is_empty() => approvals.decide(id, changes).await,
                         _ => false,
-                    };
-                    let data = if is_approved { APPROVED.to_vec() } else { Vec::new() };
-                    if let Some((frames, answer)) = frames
-                        .upgrade()
-                        .zip(messages::encode(&ToAgent::Blob { hash, data, last: true }).ok())
-                    {
-                        // If the agent has exited, it no longer needs a reply.
-                        let _ = frames.send(answer).await;
-                    }
+                    })
                 });
             }
             // Use a separate task, because the agent may need to write more before it reads.
-            FromAgent::NeedBlob { hash, most } => {
+            FromAgent::NeedBlob { hash, max_bytes } => {
                 if let Some(frames) = self.frames.upgrade() {
                     let (contents, compression) =
                         (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
-                        send_content(&contents, hash, most, &frames, compression)
+                        send_content(&contents, hash, max_bytes, &frames, compression)
                     });
                 }
             }
@@ -204,8 +179,20 @@ impl Reader {
                     });
                 }
             }
-            FromAgent::Hello { .. } => {}
+            FromAgent::Hello(_) => {}
         }
+    }
+
+    /// Computes a reply in a separate task, and sends it.
+    fn reply_with(&self, reply: impl Future<Output = ToAgent> + Send + 'static) {
+        let frames = self.frames.clone();
+        tokio::spawn(async move {
+            let frame = messages::encode(&reply.await);
+            if let Some((frames, frame)) = frames.upgrade().zip(frame.ok()) {
+                // If the agent has exited, it no longer needs a reply.
+                let _ = frames.send(frame).await;
+            }
+        });
     }
 }
 

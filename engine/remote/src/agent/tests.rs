@@ -1,16 +1,21 @@
 //! Tests for `agent.rs`.
 
 use super::*;
-use protocol::messages::{MAX_CONTENT_CHUNK_BYTES, Status};
+use protocol::messages::{MAX_CONTENT_CHUNK_BYTES, Response, Status};
+use protocol::wire::{Mode, Permission};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use transport::Tail;
 
 fn request(id: u64) -> Box<Request> {
-    Box::new(Request { id, module: "ping".into(), live: true, ..Request::default() })
+    Box::new(Request::for_module(id, "file", Default::default(), Mode::Apply, Permission::Any))
 }
 
 fn response(id: u64) -> Response {
     Response { id, ..Response::default() }
+}
+
+async fn await_response(receiver: oneshot::Receiver<Result<Completion>>) -> Result<Response> {
+    super::await_response(receiver).await.map(|completion| completion.response)
 }
 
 /// The agent's end of the connection.
@@ -21,6 +26,9 @@ struct FakeAgent {
 }
 
 impl FakeAgent {
+    async fn respond(&mut self, response: Response) {
+        self.send(&FromAgent::Done(response.into())).await;
+    }
     async fn send(&mut self, message: &FromAgent) {
         self.stdout.write_all(&messages::encode(message).unwrap()).await.unwrap();
     }
@@ -35,27 +43,21 @@ impl FakeAgent {
 }
 
 async fn connect_to_fake(contents: ContentStore, exit_code: i32) -> (Agent, FakeAgent) {
-    let (agent, fake) = connect_with_version(messages::VERSION, contents, exit_code).await;
+    let hello = Hello::new("app".into(), String::new());
+    let (agent, mut fake) = connect_with_hello(hello, contents, exit_code).await;
+    assert!(matches!(fake.receive().await, ToAgent::Begin));
     (agent.unwrap(), fake)
 }
 
-async fn connect_with_version(
-    version: &str,
+async fn connect_with_hello(
+    hello: Hello,
     contents: ContentStore,
     exit_code: i32,
 ) -> (Result<Agent>, FakeAgent) {
     let ((stdin, from), (to, stdout), (errors, stderr)) =
         (tokio::io::duplex(4096), tokio::io::duplex(4096), tokio::io::duplex(4096));
     let mut fake = FakeAgent { stdin: from, stdout: to, stderr: errors };
-    fake.send(&FromAgent::Hello {
-        version: version.into(),
-        user: "app".into(),
-        owed: vec![],
-        tree: String::new(),
-        claimed: None,
-        notices: vec![],
-    })
-    .await;
+    fake.send(&FromAgent::Hello(hello)).await;
     let started = AgentProcess {
         stdin: Box::new(stdin),
         stdout: Box::new(stdout),
@@ -73,11 +75,46 @@ async fn connect_with_version(
 
 #[tokio::test]
 async fn an_agent_of_another_version_is_refused() {
-    let error = connect_with_version("9.9.9", ContentStore::default(), 0).await.0.err().unwrap();
+    let hello = Hello { version: "9.9.9".into(), ..Hello::new("app".into(), String::new()) };
+    let error = connect_with_hello(hello, ContentStore::default(), 0).await.0.err().unwrap();
     assert_eq!(
         error.summary,
         format!("the agent on web has version 9.9.9, not {}", messages::VERSION)
     );
+}
+
+#[tokio::test]
+async fn an_agent_that_predates_the_messages_is_refused() {
+    let released = messages::FromAgent::Hello {
+        version: messages::VERSION.into(),
+        user: "app".into(),
+        owed: Vec::new(),
+        tree: String::new(),
+        claimed: None,
+        notices: Vec::new(),
+    };
+    let decoded = messages::decode(&messages::encode(&released).unwrap()[4..]).unwrap();
+    let FromAgent::Hello(hello) = decoded else { panic!("{decoded:?}") };
+    let error = connect_with_hello(hello, ContentStore::default(), 0).await.0.err().unwrap();
+    assert_eq!(
+        error.summary,
+        format!("the agent on web is from an earlier build of version {}", messages::VERSION)
+    );
+}
+
+#[tokio::test]
+async fn a_rollback_overtakes_an_unanswered_query() {
+    let (agent, mut fake) = connect_to_fake(ContentStore::default(), 0).await;
+    let handlers = agent.send_query(&ToAgent::QueryHandlers(HandlerQuery::List)).await.unwrap();
+    let answer_rollback_first = async {
+        assert!(matches!(fake.receive().await, ToAgent::QueryHandlers(_)));
+        assert!(matches!(fake.receive().await, ToAgent::RollBackAccess(_)));
+        fake.send(&FromAgent::AccessRolledBack(RollbackState::Disarmed)).await;
+        fake.send(&FromAgent::Handlers(Ok(Vec::new()))).await;
+    };
+    let (state, ()) = tokio::join!(agent.roll_back_access("run"), answer_rollback_first);
+    assert_eq!(state.unwrap(), RollbackState::Disarmed);
+    assert!(matches!(handlers.receive().await, Ok(FromAgent::Handlers(_))));
 }
 
 #[tokio::test]
@@ -98,8 +135,8 @@ async fn responses_are_matched_to_requests() {
     }
     let mut late = response(ids[0]);
     late.warnings.push("first".into());
-    fake.send(&FromAgent::Done(response(ids[1]))).await;
-    fake.send(&FromAgent::Done(late)).await;
+    fake.respond(response(ids[1])).await;
+    fake.respond(late).await;
     assert_eq!(await_response(second).await.unwrap().id, 7);
     assert_eq!(await_response(first).await.unwrap().warnings, ["first"]);
 }
@@ -118,8 +155,7 @@ async fn streamed_changes_come_first() {
     fake.send(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) })
         .await;
     fake.send(&FromAgent::Changes { id: request.id, after: 1, changes: changes(&["b"]) }).await;
-    fake.send(&FromAgent::Done(Response { changes: changes(&["c"]), ..response(request.id) }))
-        .await;
+    fake.respond(Response { changes: changes(&["c"]), ..response(request.id) }).await;
     let names: Vec<String> = await_response(answer)
         .await
         .unwrap()
@@ -156,7 +192,7 @@ async fn content_is_sent_in_chunks() {
     let hashes: Vec<String> = sizes.iter().map(|size| contents.store(vec![b'x'; *size])).collect();
     let (_agent, mut fake) = connect_to_fake(contents, 0).await;
     for (size, wanted) in sizes.iter().zip(&hashes) {
-        fake.send(&FromAgent::NeedBlob { hash: wanted.clone(), most: u64::MAX }).await;
+        fake.send(&FromAgent::NeedBlob { hash: wanted.clone(), max_bytes: u64::MAX }).await;
         let mut received = 0;
         loop {
             let ToAgent::Blob { hash, data, last } = fake.receive().await else {
@@ -170,7 +206,7 @@ async fn content_is_sent_in_chunks() {
         }
         assert_eq!(received, *size);
     }
-    fake.send(&FromAgent::NeedBlob { hash: "none".into(), most: u64::MAX }).await;
+    fake.send(&FromAgent::NeedBlob { hash: "none".into(), max_bytes: u64::MAX }).await;
     assert!(matches!(fake.receive().await, ToAgent::NoBlob { .. }));
 }
 
@@ -206,8 +242,8 @@ async fn unstarted_requests_of_a_dead_agent_can_be_retried() {
         agent.send_request(request(8)).await.unwrap(),
     );
     let ToAgent::Run(running) = fake.receive().await else { panic!("no request") };
-    fake.send(&FromAgent::BreaksOff).await;
-    fake.send(&FromAgent::Done(Response { status: Status::Skipped, ..response(running.id) })).await;
+    fake.send(&FromAgent::Aborting).await;
+    fake.respond(Response { status: Status::Skipped, ..response(running.id) }).await;
     assert!(matches!(await_response(one).await.unwrap().status, Status::Skipped));
     assert!(!agent.is_alive(), "nobody asks it for what comes next");
     drop(fake);

@@ -4,7 +4,8 @@ use super::{Agent, agent_exited_error, unreadable_ledger_error};
 use language::diagnostic::Result;
 use language::locks::lock;
 use protocol::ledger::{Run, TaskOwner};
-use protocol::messages::{FromAgent, ToAgent, UndeclaredResources};
+use protocol::messages::UndeclaredResources;
+use protocol::wire::{FromAgent, ToAgent};
 
 impl Agent {
     /// Returns the resources in the ledger that would be left undeclared if the run ended now.
@@ -25,7 +26,7 @@ impl Agent {
     /// Requests the project and host names under which the ledger has tasks. The host must be
     /// locked, so that the reply stays valid until the run ends.
     pub(crate) async fn request_task_owners(&self) {
-        let reply = self.send_query(&ToAgent::FindUndeclared(Run::default())).await;
+        let reply = self.send_query(&ToAgent::FindTaskOwners).await;
         *lock(&self.ledger_names) = reply.ok();
     }
 

@@ -1,13 +1,14 @@
 //! Plans tasks for users and logins that do not exist until the plan is applied.
 
-use super::{Host, PendingResponse};
+use super::{Host, SentRequest};
 use crate::Shared;
 use crate::agent::await_response;
 use host::overlay::Overlay;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::change::Action;
-use protocol::messages::{Request, Response, Status};
+use protocol::messages::{Response, Status};
 use protocol::value::{Map, Value};
+use protocol::wire::{Completion, Request};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use transport::bus::Bus;
@@ -20,7 +21,7 @@ impl Host {
         &self,
         user: &str,
         request: Box<Request>,
-    ) -> Option<Result<Response>> {
+    ) -> Option<Result<Completion>> {
         let overlay_holder =
             self.overlay_holders.overlay_holder_for(&self.started_agents()).await?;
         let overlay = match overlay_holder.take_overlay().await {
@@ -40,11 +41,15 @@ impl Host {
             Ok(answer) => await_response(answer).await,
             Err(error) => Err(error),
         };
-        Some(answer.map(|mut response| {
+        Some(answer.map(|completion| {
+            let mut response = completion.response;
             if let Some(Value::Map(facts)) = response.returns.get_mut("ansible_facts") {
                 rewrite_user_facts(user, home.as_deref(), Arc::make_mut(facts));
             }
-            adjust_for_planned_user(user, response, is_home_known)
+            Completion {
+                response: adjust_for_planned_user(user, response, is_home_known),
+                ..completion
+            }
         }))
     }
 
@@ -57,7 +62,7 @@ impl Host {
         user: Option<&Become>,
         request: Box<Request>,
         error: &Diagnostic,
-    ) -> Option<Result<PendingResponse>> {
+    ) -> Option<Result<SentRequest>> {
         let login = match &self.connection.kind {
             ConnectionKind::Bus(bus_host) => Some(bus_host.user.clone()),
             kind => kind.ssh()?.user.clone(),

@@ -33,8 +33,10 @@ use plan::event::Status;
 use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action as ChangeAction, Change};
-use protocol::messages::{Request, Status as WireStatus};
+use protocol::messages::Status as WireStatus;
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::wire::{Mode, Permission, Request};
+use remote::unstable::record_uncertain_task;
 use request::send_request;
 use target::{controller_target, resolve_target};
 
@@ -323,14 +325,10 @@ pub(crate) async fn mark_changes_unknown(
             Some((definition, args)) => {
                 let args =
                     args.into_iter().map(|(name, value)| (name, value.reveal_deep())).collect();
-                let request = Request {
-                    module: unambiguous_name(definition).into_owned(),
-                    args,
-                    ..Request::default()
-                };
-                ctx.run
-                    .remotes
-                    .record_uncertain_task(connection, user, Box::new(request), origin)
+                let module = unambiguous_name(definition);
+                let request =
+                    Request::for_module(0, &module, args, Mode::PLAN, Permission::ReadOnly);
+                record_uncertain_task(&ctx.run.remotes, connection, user, Box::new(request), origin)
                     .await
             }
             None => ctx.run.remotes.mark_content_unknown(connection, user, path, origin).await,

@@ -1,25 +1,13 @@
 //! The controller's ledger queries and their responses.
-//!
-//! `ToAgent` and `FromAgent` are released enums and cannot get new variants, so a query is sent as
-//! a reserved argument of a module request, and its answer as a return value.
 
 use super::model::Commit;
 use super::prune::Orphan;
 use super::skipped::SkippedTasks;
-use super::undo::{StepRequest, UndoRecording};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use super::undo::{StepRequest, UndoRecording, UndoStep};
 use protocol::ledger::{OwnerOverlap, Run, TaskOwner};
-use protocol::messages::{Request, Response, Status};
-use protocol::value::Value;
-use serde::de::DeserializeOwned;
+use protocol::wire::{Encoded, LedgerQuery};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-
-const QUERY_ARGUMENT: &str = "_ledger";
-/// Present if the query may run any module.
-const FULL_AGENT_ARGUMENT: &str = "_ledger_runs_modules";
-const ANSWER_KEY: &str = "ledger";
 
 /// A query or update of one user's ledger.
 #[derive(Debug, Serialize, Deserialize)]
@@ -46,7 +34,7 @@ pub enum Query {
     },
     /// Returns the [`DeclaredAccounts`].
     Accounts,
-    /// Supplies the run report for the `Close` message that follows.
+    /// Supplies the run report for the `RecordRunEnd` message that follows.
     Finish(RunReport),
     /// Returns the [`UndoHistory`](super::undo::UndoHistory) of a project on an inventory host.
     UndoHistory(TaskOwner),
@@ -171,66 +159,28 @@ pub(super) fn role_of(task_name: &str) -> Option<&str> {
     task_name.split_once(" : ").map(|(role, _)| role)
 }
 
-pub(super) fn encode(value: &impl Serialize) -> Value {
-    // Derived serialisation into memory cannot fail. If it did, the receiver would reject the empty
-    // message.
-    STANDARD.encode(rmp_serde::to_vec_named(value).unwrap_or_default()).into()
-}
-
-pub(super) fn decode<T: DeserializeOwned>(value: Option<&Value>) -> Result<T, String> {
-    let bytes = STANDARD
-        .decode(value.and_then(Value::as_str).unwrap_or_default())
-        .map_err(|error| error.to_string())?;
-    rmp_serde::from_slice(&bytes)
-        .map_err(|error| format!("a message about the ledger cannot be read: {error}"))
-}
-
 impl Query {
-    /// Builds the request that carries this query. `live` is false in a plan, whose changes the
-    /// answer then takes into account.
-    pub fn request(&self, id: u64, live: bool) -> Request {
-        let mut request = Request { id, module: "ping".into(), live, ..Request::default() };
-        request.args.insert(QUERY_ARGUMENT.into(), encode(self));
-        if matches!(self, Query::Drift(..) | Query::Remove { .. } | Query::Undo(_)) {
-            request.args.insert(FULL_AGENT_ARGUMENT.into(), true.into());
-        }
-        request
+    pub(crate) fn may_run_modules(&self) -> bool {
+        matches!(self, Query::Drift(..) | Query::Remove { .. } | Query::Undo(_))
     }
 
-    /// Extracts the answer from a response.
-    ///
-    /// # Errors
-    /// The ledger cannot be read, or a removal has failed.
-    pub fn answer<T: DeserializeOwned>(response: &Response) -> Result<T, String> {
-        match &response.status {
-            Status::Failed(failure) => Err(failure.message.clone()),
-            Status::Unknown(why) => Err(why.clone()),
-            _ => decode(response.returns.get(ANSWER_KEY)),
+    /// Returns the account that the query removes.
+    fn removed_user(&self) -> Option<&str> {
+        match self {
+            Query::Remove { orphans, .. } => orphans
+                .iter()
+                .find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none())),
+            Query::Undo(StepRequest { step: UndoStep::RemoveUser(name), .. }) => Some(name),
+            _ => None,
         }
     }
+}
 
-    /// Extracts the answer from a response, even if the request has failed or is incomplete.
-    pub fn partial_answer<T: DeserializeOwned>(response: &Response) -> Option<T> {
-        decode(response.returns.get(ANSWER_KEY)).ok()
+/// Returns the message that carries a query.
+pub fn ledger_query(query: &Query) -> LedgerQuery {
+    LedgerQuery {
+        query: Encoded::new(query),
+        needs_full_agent: query.may_run_modules(),
+        removed_user: query.removed_user().map(str::to_owned),
     }
-
-    pub(super) fn from_request(request: &Request) -> Result<Query, String> {
-        decode(request.args.get(QUERY_ARGUMENT))
-    }
-}
-
-pub(super) fn with_answer(mut response: Response, answer: &impl Serialize) -> Response {
-    response.returns.insert(ANSWER_KEY.into(), encode(answer));
-    response
-}
-
-/// Returns true if `RunLog::handle_query` handles this request.
-pub fn is_query(request: &Request) -> bool {
-    request.args.contains_key(QUERY_ARGUMENT)
-        || request.undo.as_ref().is_some_and(|undo| !undo.disturbs)
-}
-
-/// Returns true if a query may run modules that the core agent lacks.
-pub fn needs_full_agent(request: &Request) -> bool {
-    request.args.contains_key(FULL_AGENT_ARGUMENT)
 }

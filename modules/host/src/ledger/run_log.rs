@@ -7,11 +7,11 @@ use super::journal::RunJournals;
 use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
 use super::prune::{Orphan, RequiredResources};
 use super::queries::{
-    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, role_of, with_answer,
+    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, role_of,
 };
 use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
-use super::tracker::{Declaration, TrackedTask};
+use super::tracker::{Declaration, TrackedTask, tracked_task};
 use super::undo::{
     LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory, UndoRecording,
 };
@@ -19,8 +19,9 @@ use super::{conflicts, removal, storage, undo, version1};
 use crate::Host;
 use crate::state_files::{pending_handlers, store};
 use protocol::ledger::{Run, TaskOwner};
-use protocol::messages::{PendingHandler, Request, Response, Status};
+use protocol::messages::{PendingHandler, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::wire::{Completion, Encoded, Operation, Request};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
@@ -90,22 +91,17 @@ impl RunLog {
         self.declarations.iter().filter_map(version1::declaration_to_version1).collect()
     }
 
-    /// Handles a request for which `is_query` returns true.
-    pub fn handle_query(
+    /// Runs the query of a request.
+    fn answer_query(
         &mut self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         journals: &mut RunJournals,
         request: &Request,
-    ) -> Response {
+        query: Query,
+    ) -> Result<Completion, String> {
         let response = Response { id: request.id, ..Response::default() };
-        // This drops what earlier tasks have cached, and in an apply what check mode has simulated.
-        host.begin_module_run(request.live, Vec::new());
-        host.begin_module_run(false, Vec::new());
-        if let Some(undo) = &request.undo {
-            return self.undo_version1_task(host, modules, request, undo);
-        }
-        let answer = Query::from_request(request).and_then(|query| match query {
+        match query {
             Query::Summary(name) => Ok(with_answer(response, &storage::read()?.summary(&name))),
             Query::Drift(name, project) => Ok(with_answer(
                 response,
@@ -142,12 +138,7 @@ impl RunLog {
                 self.report = Some(report);
                 Ok(with_answer(response, &()))
             }
-        });
-        answer.unwrap_or_else(|why| Response {
-            id: request.id,
-            status: Status::Failed(Failure::new(why)),
-            ..Response::default()
-        })
+        }
     }
 
     /// Merges the run into an in-memory copy of the ledger, and returns the resulting orphans,
@@ -262,7 +253,7 @@ impl RunLog {
     }
 
     /// Plans or performs the removal of one task's orphans. Returns the response and the orphans
-    /// that are kept. `request.owes` lists the handlers that a removal notifies.
+    /// that are kept. A removal notifies the handlers of the request.
     fn remove_orphans(
         &mut self,
         host: &mut Host,
@@ -273,13 +264,13 @@ impl RunLog {
     ) -> (Response, Vec<KeptResource>) {
         let steps = removal::prepare(host, modules, orphans, removes_packages);
         host.begin_module_run(
-            request.live,
+            request.is_live(),
             orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default(),
         );
-        host.owes.clone_from(&request.owes);
-        host.reviewed.clone_from(&request.packages);
-        request.access.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
-        TrackedTask::of(request, (modules.traits)(&request.module), TaskSecrets::default())
+        host.owes.clone_from(&request.notified_handlers);
+        host.reviewed.clone_from(&request.reviewed_packages);
+        request.access_backup_id.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
+        tracked_task(request, (modules.traits)(&request.module), TaskSecrets::default())
             .into_iter()
             .for_each(|task| host.track(task));
         let mut results = Vec::new();
@@ -294,12 +285,12 @@ impl RunLog {
         });
         let result = host
             .take_missing_privilege()
-            .filter(|_| !request.live)
+            .filter(|_| !request.is_live())
             .map_or(result, |failure| Err(failure.into()));
         self.declarations
             .extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
-        let status = status_of(result, request.live);
-        if request.live && matches!(status, Status::Done) {
+        let status = status_of(result, request.is_live());
+        if request.is_live() && matches!(status, Status::Done) {
             let handled = orphans
                 .iter()
                 .zip(&results)
@@ -386,6 +377,39 @@ impl RunLog {
     }
 }
 
+/// Handles a request for which [`Request::is_for_ledger`] returns true.
+pub fn handle_ledger_request(
+    log: &mut RunLog,
+    host: &mut Host,
+    modules: ModuleRegistry<'_>,
+    journals: &mut RunJournals,
+    request: &Request,
+) -> Completion {
+    // This drops what earlier tasks have cached, and in an apply what check mode has simulated.
+    host.begin_module_run(request.is_live(), Vec::new());
+    host.begin_module_run(false, Vec::new());
+    let result = match &request.operation {
+        Operation::QueryLedger(message) => message
+            .query
+            .decode()
+            .and_then(|query| log.answer_query(host, modules, journals, request, query)),
+        Operation::PruneTask(undo) => {
+            Ok(log.undo_version1_task(host, modules, request, undo).into())
+        }
+        Operation::RunModule | Operation::JournalOnly | Operation::InjectDrift(_) => {
+            Err("the request is not about the ledger".to_owned())
+        }
+    };
+    result.unwrap_or_else(|why| {
+        let status = Status::Failed(Failure::new(why));
+        Response { id: request.id, status, ..Response::default() }.into()
+    })
+}
+
+fn with_answer(response: Response, answer: &impl Serialize) -> Completion {
+    Completion { answer: Some(Encoded::new(answer)), ..response.into() }
+}
+
 fn status_of(result: Result<Outcome, ModuleError>, is_live: bool) -> Status {
     match result {
         Ok(_) => Status::Done,
@@ -413,12 +437,12 @@ fn undo_step(
     modules: ModuleRegistry<'_>,
     request: &Request,
     step: StepRequest,
-) -> Response {
+) -> Completion {
     let restore = PreparedUndoStep::prepare(host, modules, step);
-    host.begin_module_run(request.live, Vec::new());
+    host.begin_module_run(request.is_live(), Vec::new());
     host.is_awaited = false;
-    host.reviewed.clone_from(&request.packages);
-    request.access.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
+    host.reviewed.clone_from(&request.reviewed_packages);
+    request.access_backup_id.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
     let mut answer = StepAnswer::default();
     let result = host.run_with_review(&request.module, |host| restore.perform(host, &mut answer));
     let result = match crate::files::sync_new_files() {
@@ -427,7 +451,7 @@ fn undo_step(
         }
         _ => result,
     };
-    with_answer(finish_module_run(host, request, status_of(result, request.live)), &answer)
+    with_answer(finish_module_run(host, request, status_of(result, request.is_live())), &answer)
 }
 
 /// How a run has ended on this host.

@@ -5,16 +5,14 @@
 //! system does not.
 
 use super::model::{Ledger, digest, to_path};
-use protocol::messages::Request;
 use protocol::value::Value;
+use protocol::wire::Secrets;
 use std::collections::HashMap;
 
 pub(super) const MASK: &str = "(sensitive)";
 const DIGEST_PREFIX: &str = "(sensitive)#";
 /// A shorter secret is masked only if it is a whole name, since it would match by chance.
 const MIN_SECRET_BYTES: usize = 4;
-/// No name is longer (`PATH_MAX`).
-const MAX_NAME_BYTES: usize = 4096;
 
 /// The secrets in a task's arguments. The arguments that an agent receives are not otherwise marked
 /// as secret.
@@ -26,49 +24,20 @@ pub struct TaskSecrets {
     hides_diff: bool,
 }
 
+impl From<Secrets> for TaskSecrets {
+    fn from(Secrets { mut texts, is_no_log, hides_diff }: Secrets) -> TaskSecrets {
+        if let Some(texts) = &mut texts {
+            texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
+        }
+        TaskSecrets { texts, is_no_log, hides_diff }
+    }
+}
+
 impl TaskSecrets {
-    /// The reserved argument that carries the secrets. `Request` is a released struct and cannot
-    /// get another field.
-    pub const ARGUMENT: &str = "_secrets";
-
-    /// Adds a task's secrets to its request. If `is_no_log` is true, any argument may be secret.
-    pub fn attach<'t>(
-        request: &mut Request,
-        texts: impl Iterator<Item = &'t str>,
-        is_no_log: bool,
-    ) {
-        let texts = texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(Value::str);
-        request.args.insert(
-            TaskSecrets::ARGUMENT.into(),
-            Value::map([("no_log", Value::Bool(is_no_log)), ("texts", Value::list(texts))]),
-        );
-    }
-
-    /// Marks a request as that of a task with `diff: false`. Call it after `attach`.
-    #[doc(hidden)]
-    pub fn attach_hidden_diff(request: &mut Request) {
-        let argument = request.args.entry(TaskSecrets::ARGUMENT.into()).or_default();
-        let mut entries = argument.as_map().cloned().unwrap_or_default();
-        entries.insert("hides_diff".into(), true.into());
-        *argument = entries.into();
-    }
-
     /// Returns true if the task has `diff: false`.
     #[doc(hidden)]
     pub fn hides_diff(&self) -> bool {
         self.hides_diff
-    }
-
-    /// Removes the list of secrets from a request.
-    pub fn take_from(request: &mut Request) -> TaskSecrets {
-        let value = request.args.shift_remove(TaskSecrets::ARGUMENT).unwrap_or_default();
-        let texts = value.get("texts").and_then(Value::as_list).map(|texts| {
-            let mut texts: Vec<String> = texts.iter().map(Value::to_string).collect();
-            texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
-            texts
-        });
-        let is_set = |name: &str| value.get(name).is_some_and(Value::truthy);
-        TaskSecrets { texts, is_no_log: is_set("no_log"), hides_diff: is_set("hides_diff") }
     }
 
     /// Returns the secrets in a name. A whole path that was rendered from another secret is left
@@ -202,13 +171,8 @@ mod tests {
 
     #[test]
     fn only_the_components_with_a_secret_are_hidden() {
-        let mut request = Request::default();
-        TaskSecrets::attach(
-            &mut request,
-            ["/srv/hook-t0ken/log", "t0ken", "ab/cd==", "srv"].into_iter(),
-            false,
-        );
-        let secrets = TaskSecrets::take_from(&mut request);
+        let texts = ["/srv/hook-t0ken/log", "t0ken", "ab/cd==", "srv"];
+        let secrets = TaskSecrets::from(Secrets::new(texts.into_iter(), false));
         assert_eq!(secrets.mask("/srv/hook-t0ken/log"), "/srv/hook-(sensitive)/log");
         assert_eq!(
             secrets.secret_components_in("/srv/hook-t0ken/log").as_deref(),

@@ -14,10 +14,10 @@ use crate::traits::ModuleTraits;
 use indexmap::{IndexMap, IndexSet};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::ledger::TaskOwner;
-use protocol::messages::Request;
 use protocol::outcome::ModuleError;
 use protocol::value::private_keys;
 use protocol::value::{Map, Value};
+use protocol::wire::Request;
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::MetadataExt;
@@ -123,60 +123,60 @@ impl Declaration {
     }
 }
 
-impl TrackedTask {
-    /// Prepares to track a request. Returns `None` for a plan that records nothing.
-    pub fn of(
-        request: &Request,
-        traits: &'static ModuleTraits,
-        secrets: TaskSecrets,
-    ) -> Option<TrackedTask> {
-        if request.record.is_none() && !request.live {
-            return None;
-        }
-        // `RandomState` is randomly seeded, so agents with equal request IDs get different values.
-        let mut declaration = Declaration {
-            id: Some(RandomState::new().hash_one(request.id)),
-            writes_companion_files: traits.writes_companion_files,
-            ..Declaration::default()
-        };
-        declaration.task.module.clone_from(&request.module);
-        if let Some(record) = &request.record {
-            declaration.owner =
-                Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });
-            let has_key = request.environment.iter().any(|(_, value)| private_keys::is_in(value));
-            declaration.has_secrets = record.secret || has_key;
-            declaration.task = TaskRecord {
-                name: record.name.clone(),
-                place: record.place.clone(),
-                invocation_digest: record.identity.clone(),
-                hides_diff: secrets.hides_diff(),
-                environment: if declaration.has_secrets {
-                    Vec::new()
-                } else {
-                    request.environment.clone()
-                },
-                directory: request.folder.clone(),
-                task_id: request.declarer.clone(),
-                handlers: request
-                    .owes
-                    .iter()
-                    .map(|pending| (pending.play.clone(), pending.handler.clone()))
-                    .collect(),
-                ..declaration.task
-            };
-        }
-        Some(TrackedTask {
-            declaration,
-            earlier_ports: Vec::new(),
-            secrets,
-            is_live: request.live,
-            traits,
-            is_query: false,
-            is_repeatable: false,
-            findings: IndexMap::new(),
-        })
+/// Prepares to track a request. Returns `None` for a plan that records nothing.
+pub fn tracked_task(
+    request: &Request,
+    traits: &'static ModuleTraits,
+    secrets: TaskSecrets,
+) -> Option<TrackedTask> {
+    if request.record.is_none() && !request.is_live() {
+        return None;
     }
+    // `RandomState` is randomly seeded, so agents with equal request IDs get different values.
+    let mut declaration = Declaration {
+        id: Some(RandomState::new().hash_one(request.id)),
+        writes_companion_files: traits.writes_companion_files,
+        ..Declaration::default()
+    };
+    declaration.task.module.clone_from(&request.module);
+    if let Some(record) = &request.record {
+        declaration.owner =
+            Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });
+        let has_key = request.environment.iter().any(|(_, value)| private_keys::is_in(value));
+        declaration.has_secrets = record.secret || has_key;
+        declaration.task = TaskRecord {
+            name: record.name.clone(),
+            place: record.place.clone(),
+            invocation_digest: record.identity.clone(),
+            hides_diff: secrets.hides_diff(),
+            environment: if declaration.has_secrets {
+                Vec::new()
+            } else {
+                request.environment.clone()
+            },
+            directory: request.directory.clone(),
+            task_id: request.task_id.clone(),
+            handlers: request
+                .notified_handlers
+                .iter()
+                .map(|pending| (pending.play.clone(), pending.handler.clone()))
+                .collect(),
+            ..declaration.task
+        };
+    }
+    Some(TrackedTask {
+        declaration,
+        earlier_ports: Vec::new(),
+        secrets,
+        is_live: request.is_live(),
+        traits,
+        is_query: false,
+        is_repeatable: false,
+        findings: IndexMap::new(),
+    })
+}
 
+impl TrackedTask {
     /// Returns the task's record of a path, adding it on first use. `name` is the path as written.
     fn path_finding(
         &mut self,

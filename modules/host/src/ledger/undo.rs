@@ -7,9 +7,9 @@
 //! An undo is recorded like any other run. Repeating it therefore does only what is left, and
 //! reverting it needs no separate mechanism.
 
-mod capture;
+pub(crate) mod capture;
 mod history;
-mod messages;
+pub(crate) mod messages;
 mod model;
 mod observe;
 mod restore;

@@ -1,8 +1,7 @@
 //! The state files on a host, apart from the ledger and the journal, which build on this module.
 
 pub mod applied_plans;
-#[doc(hidden)]
-pub mod handler_queries;
+pub(crate) mod handler_queries;
 pub(crate) mod journal_files;
 pub mod leftovers;
 pub mod pending_handlers;

@@ -7,6 +7,7 @@
 
 use crate::state_files::store;
 use protocol::messages::PendingHandler;
+use protocol::wire::{Notification, Notifier};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
@@ -19,30 +20,6 @@ pub use crate::compat::state_files_pending_handlers::*;
 
 /// Up to this size, the file is simply rewritten.
 const SMALL_FILE_BYTES: u64 = 4096;
-
-/// The task that notified a handler.
-#[doc(hidden)]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Notifier {
-    /// Identifies the task within its play. Only the controller interprets it.
-    pub key: String,
-    /// The task's name.
-    pub task: String,
-    /// The task's project.
-    pub project: Option<String>,
-}
-
-/// An entry of the file.
-#[doc(hidden)]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Notification {
-    /// The handler that was notified.
-    #[serde(flatten)]
-    pub pending: PendingHandler,
-    /// The last task that notified it; `None` for a prune, and in files of earlier releases.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub notifier: Option<Notifier>,
-}
 
 /// One line of the log.
 #[derive(Serialize, Deserialize)]

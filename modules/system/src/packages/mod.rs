@@ -2,7 +2,6 @@
 
 pub mod apk;
 pub mod apt;
-pub mod batching;
 pub mod binary;
 pub mod dnf;
 pub mod flatpak;
@@ -10,7 +9,10 @@ pub mod homebrew;
 pub mod languages;
 pub mod package;
 pub mod pacman;
+pub(crate) mod queued_installs;
 pub mod selections;
 pub mod snap;
 pub mod sources;
 pub mod zypper;
+
+pub use crate::compat::batching;

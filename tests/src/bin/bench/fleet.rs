@@ -5,8 +5,9 @@ pub(super) mod fake_ssh;
 
 use ::tests::Failure;
 use protocol::change::{Action, Change};
-use protocol::messages::{self, FromAgent, Request, Response, ToAgent};
+use protocol::messages::{self, Response};
 use protocol::value::{Map, Value};
+use protocol::wire::{FromAgent, Hello, Request, ToAgent, released};
 use std::io;
 use std::path::Path;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
@@ -45,39 +46,40 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     Ok(())
 }
 
-/// Acts as one host's agent: sends the greeting, then responds to each task. Heartbeats (`Beat`)
-/// and `Hold` messages need no response.
+/// Acts as one host's agent: sends the greeting, then responds to each task. Like the real
+/// agent, it also accepts the released messages, so that earlier releases can be measured.
 async fn simulate_host(
     input: impl AsyncRead + Unpin,
     mut output: impl AsyncWrite + Unpin,
 ) -> io::Result<()> {
     let mut input = BufReader::new(input);
-    let hello = FromAgent::Hello {
-        version: messages::VERSION.into(),
-        user: "root".into(),
-        owed: Vec::new(),
-        tree: "elsewhere".into(),
-        claimed: None,
-        notices: Vec::new(),
-    };
+    let hello = FromAgent::Hello(Hello::new("root".into(), "elsewhere".into()));
     output.write_all(&messages::encode(&hello)?).await?;
-    let mut frame = Vec::new();
+    let (mut frame, begin) = (Vec::new(), messages::encode(&ToAgent::Begin)?);
+    let mut is_released = None;
     loop {
         let header = input.read_u32_le().await?;
         // The highest bit marks a compressed frame, and is not part of the length.
         frame.resize(4 + (header & (u32::MAX >> 1)) as usize, 0);
         frame[..4].copy_from_slice(&header.to_le_bytes());
         input.read_exact(&mut frame[4..]).await?;
-        let Some(message) = messages::read_frame(&mut frame.as_slice())? else { return Ok(()) };
-        match message {
-            ToAgent::Run(request) => {
-                output
-                    .write_all(&messages::encode(&FromAgent::Done(simulate_response(&request)))?)
-                    .await?
-            }
-            ToAgent::Beat | ToAgent::Hold => {}
+        let is_released = *is_released.get_or_insert_with(|| frame != begin);
+        let message = if is_released {
+            messages::read_frame::<messages::ToAgent>(&mut frame.as_slice())?.map(ToAgent::from)
+        } else {
+            messages::read_frame(&mut frame.as_slice())?
+        };
+        let completion = match message {
+            Some(ToAgent::Run(request)) => simulate_response(&request).into(),
+            Some(ToAgent::Begin | ToAgent::Heartbeat | ToAgent::HoldPipelinedRequests) => continue,
             _ => return Ok(()),
-        }
+        };
+        let reply = if is_released {
+            messages::encode(&messages::FromAgent::Done(released::response(completion)))
+        } else {
+            messages::encode(&FromAgent::Done(completion))
+        };
+        output.write_all(&reply?).await?;
     }
 }
 

@@ -2,11 +2,11 @@
 
 use super::TaskContext;
 use crate::vars::HostScope;
-use host::state::pending_handlers::Notifier;
 use language::diagnostic::Result;
 use language::locks::lock;
 use language::yaml::{Data, Node};
-use protocol::messages::{PendingHandler, Request};
+use protocol::messages::PendingHandler;
+use protocol::wire::{Notifier, Request};
 use std::sync::Arc;
 
 impl TaskContext<'_> {
@@ -54,13 +54,13 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Makes the host store this task with the request's pending handlers (`owes`).
+    /// Makes the host store this task with the request's pending handlers.
     pub(crate) fn attach_notifier(&self, request: &mut Request) {
-        if !request.owes.is_empty()
+        if !request.notified_handlers.is_empty()
             && let Some(key) = self.notifier_key()
         {
             let (task, project) = (self.task_info.name.clone(), self.run.settings.project.clone());
-            Notifier { key: key.to_string(), task, project }.attach(request);
+            request.notifier = Some(Notifier { key: key.to_string(), task, project });
         }
     }
 

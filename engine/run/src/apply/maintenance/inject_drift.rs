@@ -7,8 +7,9 @@ use crate::apply::run::Run;
 use futures::future::BoxFuture;
 use plan::event::Status;
 use protocol::change::Change;
-use protocol::messages::{Request, UndoRequest};
 use protocol::value::{Map, Value};
+use protocol::wire::{Mode, Operation, Permission, Request};
+use remote::unstable::run_request;
 
 /// The deliberate changes made to one host.
 #[derive(Debug, Clone)]
@@ -47,26 +48,22 @@ impl Run {
                             .map(Value::from_json)
                             .and_then(|args| args.as_map().cloned())
                             .unwrap_or_default();
-                        // With `disturbs`, the agent injects drift instead of pruning.
-                        let undo = UndoRequest {
-                            task: task.clone(),
-                            files: Vec::new(),
-                            packages: false,
-                            others: Vec::new(),
-                            disturbs: true,
-                        };
+                        let operation = Operation::InjectDrift(Box::new(task.clone()));
                         let request = Request {
-                            id: self.new_request_id(),
                             module: task.module.clone(),
                             args,
-                            live: true,
                             environment: task.environment.clone(),
-                            undo: Some(Box::new(undo)),
-                            ..Request::default()
+                            ..Request::new(
+                                self.new_request_id(),
+                                operation,
+                                Mode::Apply,
+                                Permission::Any,
+                            )
                         };
-                        match self.remotes.run(&connection, user.as_ref(), request).await {
-                            Ok(response) => {
-                                let result = result_from_response(response, None);
+                        match run_request(&self.remotes, &connection, user.as_ref(), request).await
+                        {
+                            Ok(completion) => {
+                                let result = result_from_response(completion.response, None);
                                 injected.changes.extend(result.changes);
                                 let failure_message =
                                     result.message.filter(|_| result.status == Status::Failed);

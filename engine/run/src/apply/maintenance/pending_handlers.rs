@@ -3,9 +3,8 @@
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use futures::future::{BoxFuture, join_all};
-use host::state::handler_queries::HandlerQuery;
-use host::state::pending_handlers::Notification;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::wire::{HandlerQuery, Notification};
 
 /// The pending handlers that one user stores on a host.
 pub struct StoredHandlers {

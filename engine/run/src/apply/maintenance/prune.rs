@@ -25,8 +25,9 @@ use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::TaskOwner;
-use protocol::messages::Response;
 use protocol::protection::Protection;
+use protocol::wire::{Completion, Permission};
+use remote::unstable::run_request;
 use search::LedgerOrphans;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -291,7 +292,7 @@ impl HostPruner<'_> {
         ledger: &LedgerOrphans,
         name: &TaskInfo,
         orphans: &[Orphan],
-    ) -> Result<Response> {
+    ) -> Result<Completion> {
         let (run, (connection, user)) = (self.run, &ledger.login);
         let owner = TaskOwner {
             project: run.settings.project.clone().unwrap_or_default(),
@@ -302,30 +303,21 @@ impl HostPruner<'_> {
             orphans: orphans.to_vec(),
             removes_packages: self.options.packages,
         };
-        let mut request = query.request(run.new_request_id(), run.live);
+        let mut request = run.ledger_request(&query, Permission::Any);
         request.module.clone_from(&name.module);
-        request.owes = self.notifications.handlers_to_record(run, self.host, orphans);
-        request.access = run.lockout_rollback_id(connection);
+        request.notified_handlers = self.notifications.handlers_to_record(run, self.host, orphans);
+        request.access_backup_id = run.lockout_rollback_id(connection);
         run.keep_undo_data(self.host, &mut request);
-        if let Some(account) =
-            orphans.iter().find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none()))
-        {
-            // These arguments identify the agents that must be stopped first.
-            request.module = "user".into();
-            request
-                .args
-                .extend([("name".into(), account.into()), ("state".into(), "absent".into())]);
-        }
         let _permit = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {
-            return run.remotes.run(connection, user.as_ref(), request).await;
+            return run_request(&run.remotes, connection, user.as_ref(), request).await;
         };
         reviewer.redactors.push(ledger.redactor.clone());
         reviewer.restrict(&mut request, None);
         reviewer
             .await_with_review(
                 request.id,
-                run.remotes.run(connection, user.as_ref(), request),
+                run_request(&run.remotes, connection, user.as_ref(), request),
                 || async { true },
             )
             .await
@@ -337,10 +329,11 @@ impl HostPruner<'_> {
         &mut self,
         ledger: &LedgerOrphans,
         orphans: &[Orphan],
-        mut response: Response,
+        completion: Completion,
     ) -> TaskResult {
         // If the request failed, the response reports the failure instead.
-        let retained: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
+        let retained: Vec<KeptResource> = completion.ledger_answer().unwrap_or_default();
+        let Completion { mut response, undo_failure, .. } = completion;
         retained.iter().for_each(|retained| {
             self.record_kept(&ledger.redactor, &orphans[retained.index], &retained.reason)
         });
@@ -355,8 +348,7 @@ impl HostPruner<'_> {
                 self.notifications.notify(self.run, self.host, orphan, self.warnings)
             });
         }
-        self.run.check_undo_data(self.host, &orphans[0].task.name, &mut response);
-        response.returns.clear();
+        self.run.check_undo_data(self.host, &orphans[0].task.name, undo_failure);
         for redactor in
             [&ledger.redactor].into_iter().chain(&self.run.host_secrets.result_redactor(self.host))
         {

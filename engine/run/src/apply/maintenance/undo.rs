@@ -21,8 +21,9 @@ use language::diagnostic::{Diagnostic, Result};
 use language::locks::{lock, read};
 use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::ledger::TaskOwner;
-use protocol::messages::Response;
 use protocol::protection::Protection;
+use protocol::wire::{Completion, Permission};
+use remote::unstable::run_request;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
@@ -235,27 +236,22 @@ impl<'a> HostUndo<'a> {
     }
 
     /// Sends one undo step to a user's agent, subject to the reviewed plan, if any.
-    async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Response> {
+    async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Completion> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
         let project = run.settings.project.clone().unwrap_or_default();
         let owner = TaskOwner { project, host: host.clone() };
-        let query =
-            StepRequest::new(owner, self.run_ids.to_vec(), step.clone(), self.protection.clone());
-        let mut request = Query::Undo(query).request(run.new_request_id(), run.live);
-        request.access = run.lockout_rollback_id(connection);
-        if let UndoStep::RemoveUser(name) = step {
-            // These arguments identify the agents that must be stopped first.
-            request.module = "user".into();
-            request.args.extend([("name".into(), name.into()), ("state".into(), "absent".into())]);
-        }
+        let query = StepRequest::new(owner, self.run_ids.to_vec(), step, self.protection.clone());
+        let mut request = run.ledger_request(&Query::Undo(query), Permission::Any);
+        request.module = "undo".into();
+        request.access_backup_id = run.lockout_rollback_id(connection);
         run.keep_undo_data(host, &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(reviewer) = run.reviewer(task, host) else {
-            return run.remotes.run(connection, user.as_ref(), request).await;
+            return run_request(&run.remotes, connection, user.as_ref(), request).await;
         };
         reviewer.restrict(&mut request, None);
         let id = request.id;
-        let response = run.remotes.run(connection, user.as_ref(), request);
+        let response = run_request(&run.remotes, connection, user.as_ref(), request);
         reviewer.await_with_review(id, response, || async { true }).await
     }
 
@@ -265,11 +261,11 @@ impl<'a> HostUndo<'a> {
         &mut self,
         task: &TaskInfo,
         login: &'a Login,
-        mut response: Response,
+        Completion { mut response, answer, undo_failure }: Completion,
     ) -> TaskResult {
         let (run, host) = (self.run, &self.history.host);
         // If there is no answer, the request has failed and its status says why.
-        let answer: StepAnswer = Query::partial_answer(&response).unwrap_or_default();
+        let answer: StepAnswer = answer.and_then(|answer| answer.decode().ok()).unwrap_or_default();
         for (label, reason) in answer.unrestored {
             self.not_undone.entry(reason).or_default().insert(label);
         }
@@ -278,8 +274,7 @@ impl<'a> HostUndo<'a> {
         if response.access {
             run.access_changes.record(&login.0, login.1.as_ref());
         }
-        run.check_undo_data(host, &task.name, &mut response);
-        response.returns.clear();
+        run.check_undo_data(host, &task.name, undo_failure);
         for warning in std::mem::take(&mut response.warnings) {
             run.warn(Diagnostic::input(format!("{host}: {warning}")));
         }

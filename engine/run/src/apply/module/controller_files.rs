@@ -8,8 +8,10 @@ use base64::engine::general_purpose::STANDARD;
 use host::files::content::desired::parse_displayed_digest;
 use language::files::planned;
 use protocol::change::{Action, Change};
-use protocol::messages::{Request, Response, Status};
+use protocol::messages::{Response, Status};
 use protocol::value::{Map, Value};
+use protocol::wire::{Mode, Permission, Request};
+use remote::unstable::run_request;
 use std::io;
 use std::path::Path;
 use transport::ConnectionKind;
@@ -141,14 +143,11 @@ async fn read_planned_content(
         ("src".into(), Value::str(path.to_str()?)),
         ("_most".into(), Value::Int(MAX_CONTENT_BYTES + 1)),
     ]);
-    let request = Request {
-        id: ctx.run.new_request_id(),
-        module: "slurp".into(),
-        args,
-        ..Request::default()
-    };
-    let response =
-        ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
+    let id = ctx.run.new_request_id();
+    let request = Request::for_module(id, "slurp", args, Mode::PLAN, Permission::ReadOnly);
+    let completion =
+        run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
+    let response = completion.await.ok()?.response;
     let content = STANDARD.decode(response.returns.get("content")?.as_str()?).ok()?;
     (content.len() as i64 <= MAX_CONTENT_BYTES).then_some(content)
 }

@@ -8,8 +8,10 @@ use hmac::{Hmac, Mac};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::Result;
 use protocol::ledger::TaskMetadata;
-use protocol::messages::{JournalStep, Request, Response};
+use protocol::messages::{JournalStep, Response};
 use protocol::value::{Map, Value};
+use protocol::wire::{Mode, Operation, Permission, Request};
+use remote::unstable::run_request;
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
@@ -85,13 +87,9 @@ pub(crate) async fn resumed_result(
     step: Option<&JournalStep>,
 ) -> Option<Response> {
     // With `asks`, the agent only looks the step up in its journal.
-    let step =
-        Some(Box::new(JournalStep { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
-    let request =
-        Request { id: ctx.run.new_request_id(), module: "ping".into(), step, ..Request::default() };
+    let step = Box::new(JournalStep { asks: true, ..step.filter(|step| step.resumes)?.clone() });
     // If the host is unreachable, the step itself reports that.
-    let response =
-        ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
+    let response = send_step(ctx, target, step, Mode::PLAN, Permission::ReadOnly).await.ok()?;
     response.earlier.map(|_| response)
 }
 
@@ -103,19 +101,27 @@ pub(crate) async fn record_controller_step(
 ) {
     let Some(step) = step else { return };
     let step = Box::new(JournalStep { resumes: false, ..*step });
-    let request = Request {
-        id: ctx.run.new_request_id(),
-        module: "ping".into(),
-        live: true,
-        step: Some(step.clone()),
-        ..Request::default()
-    };
     // A step missing from the journal is repeated when the run is resumed.
-    if let Ok(response) =
-        ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await
-    {
+    if let Ok(response) = send_step(ctx, target, step.clone(), Mode::Apply, Permission::Any).await {
         ctx.run.records.journal.record_response(step, target, "", &response);
     }
+}
+
+/// Sends a journal step that has no module to run.
+async fn send_step(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    step: Box<JournalStep>,
+    mode: Mode,
+    permission: Permission,
+) -> Result<Response> {
+    let request = Request {
+        step: Some(step),
+        ..Request::new(ctx.run.new_request_id(), Operation::JournalOnly, mode, permission)
+    };
+    let completion =
+        run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
+    Ok(completion.await?.response)
 }
 
 /// Returns the HMAC-SHA256 of a string.

@@ -18,16 +18,15 @@ use crate::apply::run::review::Reviewer;
 use crate::vars::HostScope;
 use crate::vars::prediction::mark_depends_on_check_mode;
 use contract::module::{Effects, Module};
-use host::ledger::TaskSecrets;
 use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
 use plan::event::Event;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
-use protocol::messages::{JournalStep, Request, Response, Status};
-use protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
+use protocol::messages::{JournalStep, Response, Status};
 use protocol::value::{Map, Value};
+use protocol::wire::{Completion, Mode, Permission, Request, Secrets};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use transport::ConnectionKind;
@@ -148,50 +147,48 @@ pub(crate) async fn send_with_journal_step(
         controller_files::ArgumentsText::of(target, module, &args)
     };
     let reviewer = if live { request_reviewer(ctx, scope, module, &args, &redactor) } else { None };
+    let (mode, permission) = match (live, ctx.run.live) {
+        (true, true) => (Mode::Apply, Permission::Any),
+        (true, false) => (Mode::ApplyDuringPlan, Permission::Any),
+        (false, false) if !ctx.run.settings.forgetful => {
+            (Mode::Plan { is_declared_read_only }, Permission::ReadOnly)
+        }
+        (false, _) => (Mode::Check { is_declared_read_only }, Permission::ReadOnly),
+    };
+    let args = args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect();
     let mut request = Box::new(Request {
-        id: ctx.run.new_request_id(),
-        module: module.to_string(),
-        args: args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect(),
-        live,
-        // Check mode sees the real host, not the changes that earlier tasks have planned.
-        fresh: !live && (ctx.run.live || ctx.run.settings.forgetful),
-        declarer: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
-        // True if no earlier task may have changed anything, so a failure would also occur in the
-        // apply.
-        first: !ctx.run.live && ctx.run.progress.has_no_possible_effects(),
-        // True if a `check_mode: false` task really runs during a plan.
-        aside: live && !ctx.run.live,
-        looks: is_declared_read_only,
+        task_id: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
+        is_before_any_change: !ctx.run.live && ctx.run.progress.has_no_possible_effects(),
         environment,
-        folder: working_directory(ctx, target),
-        timeout,
-        // The handlers that the host records as pending before its first change.
-        owes: if live { ctx.handlers_to_record(scope, step.step().is_some()) } else { Vec::new() },
+        directory: working_directory(ctx, target),
+        timeout_seconds: timeout,
+        notified_handlers: if live {
+            ctx.handlers_to_record(scope, step.step().is_some())
+        } else {
+            Vec::new()
+        },
         record,
-        secret,
-        // True if nothing reads the return values, so the agent may omit expensive ones.
-        unseen: ctx.task.register.is_none()
+        has_secrets: secret,
+        is_result_unused: ctx.task.register.is_none()
             && !ctx.task.reads_own_results
             && !ctx.run.observer.is_curious(),
-        only: selected_resources,
+        targets: selected_resources,
         // Enables the lockout guard, unless `revert_after` already protects the task.
-        access: if (live || !ctx.run.live) && guard.is_none() {
+        access_backup_id: if (live || !ctx.run.live) && guard.is_none() {
             ctx.lockout_rollback_id(scope, &target.connection)?
         } else {
             None
         },
-        guard,
+        rollback_timer: guard,
         step: step.step(),
-        gaps: placeholder_cause,
-        covered: redacted_content,
-        ..Request::default()
+        placeholder_cause,
+        redacted_content,
+        ..Request::for_module(ctx.run.new_request_id(), module, args, mode, permission)
     });
     if request.record.as_ref().is_some_and(|record| record.secret) {
-        TaskSecrets::attach(&mut request, redactor.secret_strings(), scope.hidden);
+        request.secrets = Secrets::new(redactor.secret_strings(), scope.hidden);
     }
-    if ctx.evaluate_diff(scope) == Some(false) {
-        TaskSecrets::attach_hidden_diff(&mut request);
-    }
+    request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
     if live && !is_delegated && !modules::registry::is_read_only(module) {
         ctx.run.keep_undo_data(ctx.host, &mut request);
@@ -234,7 +231,7 @@ pub(crate) async fn send_with_journal_step(
         None => send_in_order(ctx, scope, target, request).await,
     };
     match &result {
-        Ok(response) if !matches!(response.status, Status::Refused) => {
+        Ok(Completion { response, .. }) if !matches!(response.status, Status::Refused) => {
             step.take().into_iter().for_each(|step| {
                 ctx.run.records.journal.record_response(step, target, module, response)
             });
@@ -249,7 +246,9 @@ pub(crate) async fn send_with_journal_step(
     // The host records nothing for a task that fails, runs in check mode or runs in the background,
     // even if the run continues.
     let has_failed = match &result {
-        Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
+        Ok(Completion { response, .. }) => {
+            matches!(response.status, Status::Failed(_) | Status::Unknown(_))
+        }
         Err(error) => error.kind != Kind::Unknown,
     };
     // The delegate may be the same machine. Its ledger then contains the task although the host's
@@ -257,9 +256,9 @@ pub(crate) async fn send_with_journal_step(
     if may_declare && (has_failed || !is_recorded || is_delegated) {
         ctx.record_unevaluated();
     }
-    let mut response = result?;
+    let Completion { mut response, undo_failure, .. } = result?;
     rules::record_protection_refusal(ctx, &response);
-    ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, &mut response);
+    ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
     if live && response.changes.iter().any(|change| change.action == Action::Run) {
         ctx.run.record_command(ctx.host, &ctx.task_info.name);
     }
@@ -359,10 +358,10 @@ async fn send_in_order(
     scope: &HostScope,
     target: &Target,
     mut request: Box<Request>,
-) -> Result<Response> {
+) -> Result<Completion> {
     let too_early_error =
         || Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished"));
-    if let Some(guard) = request.guard.clone().filter(|_| request.live) {
+    if let Some(guard) = request.rollback_timer.clone().filter(|_| request.is_live()) {
         if !ctx.start().await {
             return Err(too_early_error());
         }
@@ -378,31 +377,33 @@ async fn send_in_order(
     let permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
     // Decide this before calling `may_send`, which accounts for every earlier change once the turn
     // is open.
-    let is_probe = request.live && ctx.may_only_probe();
+    let is_probe = request.is_live() && ctx.may_only_probe();
     if !ctx.may_send(scope) {
         return Err(too_early_error());
     }
     let probe = is_probe.then(|| ctx.probes.begin());
     if is_probe {
-        Review::read_only().attach_to(&mut request);
+        request.permission = Permission::ReadOnly;
     }
-    let is_live = request.live;
-    if is_live
+    let is_live = request.is_live();
+    request.are_probes_outdated = is_live
         && request.step.as_ref().is_some_and(|step| step.resumes)
-        && ctx.slot.earlier_change_count() > 0
-    {
-        request.args.insert(OUTDATED_PROBES_ARGUMENT.into(), Value::Bool(true));
-    }
+        && ctx.slot.earlier_change_count() > 0;
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
-    request.turn = (target.delegate.is_none() && !ctx.run.more_settings.lockstep)
+    request.queue_position = (target.delegate.is_none() && !ctx.run.more_settings.lockstep)
         .then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
-    let sent_request =
-        ctx.run.remotes.send_request(&target.connection, target.user.as_ref(), request).await;
+    let sent_request = remote::unstable::send_request(
+        &ctx.run.remotes,
+        &target.connection,
+        target.user.as_ref(),
+        request,
+    )
+    .await;
     if let Ok(sent_request) = &sent_request {
         scope.pending.iter().for_each(|pending| pending.set_sent());
-        ctx.slot.set_remote(target.delegate.is_none() && !sent_request.here);
+        ctx.slot.set_remote(target.delegate.is_none() && !sent_request.is_local);
         ctx.record_item_sent(may_release_next);
     }
     drop(send_guard);
@@ -416,7 +417,9 @@ async fn send_in_order(
         drop(permit);
         probe
             .into_iter()
-            .filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. })))
+            .filter(|_| {
+                !response.as_ref().is_ok_and(|done| matches!(done.response.status, Status::Refused))
+            })
             .for_each(Probe::mark_accepted);
         response
     };
@@ -424,15 +427,15 @@ async fn send_in_order(
     if !has_started {
         return Err(too_early_error());
     }
-    match &response {
-        Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
-        Ok(Response { status: Status::Failed(_), .. }) | Err(_) => {
+    match response.as_ref().map(|completion| &completion.response.status) {
+        Ok(Status::Refused) => ctx.set_refused(),
+        Ok(Status::Failed(_)) | Err(_) => {
             tracing::debug!(host = ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
             ctx.slot.roll_back_later_steps();
         }
         Ok(_) => {}
     }
-    let is_unchanged = matches!(&response, Ok(response) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
+    let is_unchanged = matches!(&response, Ok(Completion { response, .. }) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
     if ctx.run.live && is_live && !is_probe && !is_unchanged {
         ctx.slot.record_change();
     }

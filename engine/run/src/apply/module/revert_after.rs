@@ -8,7 +8,9 @@ use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
 use plan::event::Event;
-use protocol::messages::{Request, Response, RollbackTimer};
+use protocol::messages::RollbackTimer;
+use protocol::wire::{Completion, Request};
+use remote::unstable::run_request;
 use std::time::{Duration, Instant};
 
 /// The delay between connection attempts.
@@ -77,7 +79,7 @@ pub(crate) async fn run(
     target: &Target,
     request: Request,
     timer: &RollbackTimer,
-) -> Result<Response> {
+) -> Result<Completion> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let revert_delay = Duration::from_secs(timer.seconds);
     let new_connection = target.connection.with_own_master();
@@ -93,12 +95,12 @@ pub(crate) async fn run(
         }
         state.ok().and_then(Result::ok)
     };
-    let mut pending_response = Box::pin(remotes.run(&target.connection, user, request));
+    let mut pending_response = Box::pin(run_request(remotes, &target.connection, user, request));
     let first_response = loop {
         // If the change has cut the connection, neither a response nor an error may ever arrive.
         match tokio::time::timeout(revert_delay, &mut pending_response).await {
-            Ok(Ok(response)) if !response.guarded => return Ok(response),
-            Ok(Ok(response)) => break Some(response),
+            Ok(Ok(completion)) if !completion.response.guarded => return Ok(completion),
+            Ok(Ok(completion)) => break Some(completion),
             Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
             Ok(Err(_)) => break None,
             // If a new connection succeeds, the change is just slow, so keep waiting.

@@ -10,9 +10,9 @@ use crate::apply::run::rules::missing_plan_error;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use playbook::controller_actions::{self, Trait};
-use protocol::messages::{Request, Response, Status};
+use protocol::messages::{Response, Status};
 use protocol::protection::REFUSED_BY_RULE_KEY;
-use protocol::review::Review;
+use protocol::wire::Request;
 
 /// Returns true if a host with `engine_require_plan` runs this module only as part of a plan.
 pub(crate) fn needs_plan(module: &str) -> bool {
@@ -47,26 +47,20 @@ pub(crate) async fn refuse_without_plan(
     Ok(None)
 }
 
-/// Adds the protected resources to a request that may change its host. Call it after the request
-/// has been restricted to a reviewed plan.
+/// Adds the protected resources to a request that may change its host.
 pub(super) fn attach_protection(
     ctx: &TaskContext<'_>,
     target: &Target,
     request: &mut Request,
 ) -> Result<()> {
     // An external module does not announce its changes, so there is nothing to check.
-    if !request.live
+    if !request.is_live()
         || modules::registry::is_read_only(&request.module)
         || matches!(request.module.as_str(), "foreign" | "async_status")
     {
         return Ok(());
     }
-    let protection = ctx.run.protection(ctx.host, target.delegate.as_deref())?;
-    if !protection.is_empty() {
-        let mut review = Review::take_from(request).unwrap_or_else(Review::allow_all);
-        review.protection = protection;
-        review.attach_to(request);
-    }
+    request.protection = ctx.run.protection(ctx.host, target.delegate.as_deref())?;
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use crate::graph::scheduler::ReleaseHandle;
 use crate::vars::{ExpectedEffects, PendingView};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
-use protocol::messages::Request;
+use protocol::wire::Request;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, Weak};
@@ -308,7 +308,7 @@ impl QueueSlot {
         let uses_same_agent = lock(&self.queue.state)
             .steps_before(self.number)
             .all(|step| step.route.as_ref().is_none_or(is_same));
-        if !uses_same_agent || remote::removes_user(request) {
+        if !uses_same_agent || remote::unstable::removes_user(request) {
             self.wait_for_earlier_steps().await;
         }
         let mut state = lock(&self.queue.state);

@@ -9,8 +9,8 @@ use plan::PlannedResult;
 use plan::compare::{Guard, TaskReview};
 use plan::event::{Changed, TaskInfo};
 use protocol::change::Change;
-use protocol::messages::Request;
 use protocol::review::Review;
+use protocol::wire::{Permission, Request};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -113,8 +113,9 @@ impl Reviewer<'_> {
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
         let key = self.run.settings.sealer.as_ref().map_or("", |sealer| sealer.key());
-        Review::new(key.to_owned(), review.changes_for_agent(loop_subject)).attach_to(request);
-        request.packages = Some(review.packages());
+        let changes = review.changes_for_agent(loop_subject);
+        request.permission = Permission::Reviewed(Review::new(key.to_owned(), changes));
+        request.reviewed_packages = Some(review.packages());
     }
 
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that

@@ -1,7 +1,7 @@
 //! Records what a live request changes. Nothing here fails a task, and nothing touches the disk
 //! before the first change.
 
-use super::messages::{FAILURE_RETURN, UndoRecording};
+use super::messages::UndoRecording;
 use super::model::{CONTENT_FIELD, Fields, Record, Resource, ServiceManager, State, field, fields};
 use super::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
 use super::store::UndoLogWriter;
@@ -9,7 +9,6 @@ use crate::accounts::parse_group;
 use crate::files::encoding;
 use crate::firewall::{Backend, OpenPorts};
 use crate::ledger::model::{is_path_kind, to_path};
-use crate::ledger::queries::decode;
 use crate::ledger::secret_names::TaskSecrets;
 use crate::ledger::storage;
 use crate::services::systemd::{Scope, full_unit_name};
@@ -17,10 +16,10 @@ use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
-use protocol::messages::{Request, Response};
 use protocol::outcome::ModuleError;
 use protocol::protection::removed_home;
 use protocol::value::Value;
+use protocol::wire::{Completion, Encoded};
 use std::path::{Path, PathBuf};
 
 /// A larger directory tree is not recorded when it is removed, or created by a program.
@@ -49,7 +48,7 @@ const SECRET_REASON: &str =
 /// The recording of one request.
 struct Capture {
     /// The encoded [`UndoRecording`], which is decoded at the first change.
-    argument: Value,
+    recording: Encoded,
     secrets: TaskSecrets,
     /// True if the task's files come from the playbook, which can write them again.
     owns_files: bool,
@@ -79,45 +78,41 @@ struct Recorder<'a> {
     writer: &'a mut UndoLogWriter,
 }
 
+/// Records the changes of a request until [`end_undo_recording`]. `recording` is the request's
+/// [`UndoRecording`].
+pub fn begin_undo_recording(
+    host: &mut Host,
+    recording: Encoded,
+    secrets: &TaskSecrets,
+    traits: &ModuleTraits,
+) {
+    host.memory.agent.set(Capture {
+        recording,
+        secrets: secrets.clone(),
+        owns_files: traits.owns_files,
+        manager: Some(ServiceManager::System),
+        watched: Vec::new(),
+        detailed_change: None,
+        failure: None,
+        warnings: Vec::new(),
+    });
+}
+
+/// Records the state in which a request has left its resources, and adds to its result what could
+/// not be recorded.
+pub fn end_undo_recording(host: &mut Host, completion: &mut Completion) {
+    if host.memory.agent.get::<Capture>().is_some_and(|capture| !capture.watched.is_empty()) {
+        // Switch back to live mode: a module that failed may have been run again as a plan, with a
+        // timeout.
+        host.begin_module_run(true, Vec::new());
+        host.after_path_change(0);
+    }
+    let Some(capture) = host.memory.agent.take::<Capture>() else { return };
+    completion.response.warnings.extend(capture.warnings);
+    completion.undo_failure = capture.failure;
+}
+
 impl Host {
-    /// Removes the [`UndoRecording`] from a request, and records its changes until
-    /// [`Host::end_undo_recording`].
-    pub fn begin_undo_recording(
-        &mut self,
-        request: &mut Request,
-        secrets: &TaskSecrets,
-        traits: &ModuleTraits,
-    ) {
-        if let Some(argument) = request.args.shift_remove(UndoRecording::ARGUMENT) {
-            self.memory.agent.set(Capture {
-                argument,
-                secrets: secrets.clone(),
-                owns_files: traits.owns_files,
-                manager: Some(ServiceManager::System),
-                watched: Vec::new(),
-                detailed_change: None,
-                failure: None,
-                warnings: Vec::new(),
-            });
-        }
-    }
-
-    /// Records the state in which a request has left its resources, and adds to the response what
-    /// could not be recorded.
-    pub fn end_undo_recording(&mut self, response: &mut Response) {
-        if self.memory.agent.get::<Capture>().is_some_and(|capture| !capture.watched.is_empty()) {
-            // Switch back to live mode: a module that failed may have been run again as a plan,
-            // with a timeout.
-            self.begin_module_run(true, Vec::new());
-            self.after_path_change(0);
-        }
-        let Some(capture) = self.memory.agent.take::<Capture>() else { return };
-        response.warnings.extend(capture.warnings);
-        if let Some(failure) = capture.failure {
-            response.returns.insert(FAILURE_RETURN.into(), failure.into());
-        }
-    }
-
     /// Runs `work` if the current module run is live and recorded.
     fn with_recorder(&mut self, work: &mut dyn FnMut(&mut Recorder<'_>)) {
         if !self.live {
@@ -126,7 +121,7 @@ impl Host {
         // Taking it out also disables the hooks while `work` observes the host.
         let Some(mut capture) = self.memory.agent.take::<Capture>() else { return };
         if capture.failure.is_none() {
-            match self.take_writer(&capture.argument) {
+            match self.take_writer(&capture.recording) {
                 Ok(Some(mut writer)) => {
                     work(&mut Recorder { host: self, capture: &mut capture, writer: &mut writer });
                     self.memory.agent.set(writer);
@@ -140,8 +135,8 @@ impl Host {
 
     /// Takes the cached undo log writer if it belongs to this run, and otherwise opens the run's
     /// log.
-    fn take_writer(&mut self, argument: &Value) -> Result<Option<UndoLogWriter>, String> {
-        let recording: UndoRecording = decode(Some(argument))?;
+    fn take_writer(&mut self, recording: &Encoded) -> Result<Option<UndoLogWriter>, String> {
+        let recording: UndoRecording = recording.decode()?;
         match self.memory.agent.take::<UndoLogWriter>() {
             Some(writer) if writer.recording == recording => Ok(Some(writer)),
             _ => UndoLogWriter::open(recording),

@@ -1,14 +1,10 @@
 //! What the controller and an agent exchange about undo data.
 
-use crate::ledger::queries::encode;
 use protocol::ledger::TaskOwner;
-use protocol::messages::{Request, Response};
 use protocol::protection::Protection;
+use protocol::wire::Encoded;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-
-/// The reserved return value that explains why a request's changes were not recorded.
-pub(super) const FAILURE_RETURN: &str = "_undo_failure";
 
 /// How much undo data each user keeps for a project on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,10 +35,6 @@ pub struct UndoRecording {
 }
 
 impl UndoRecording {
-    /// The reserved argument that carries it. `Request` is a released struct and cannot get another
-    /// field.
-    pub const ARGUMENT: &str = "_undo";
-
     /// Describes a run by its ID and its start in microseconds since 1970.
     pub fn new(
         owner: TaskOwner,
@@ -54,21 +46,14 @@ impl UndoRecording {
         UndoRecording { owner, run, started, is_undo, limits }
     }
 
-    /// Makes the agent keep undo data for a request, unless undo data is turned off.
-    pub fn attach_to(&self, request: &mut Request) {
-        if self.limits.runs > 0 {
-            request.args.insert(UndoRecording::ARGUMENT.into(), encode(self));
-        }
-    }
-
-    /// Removes from a response the reason why its changes were not recorded, and returns it.
-    pub fn take_failure(response: &mut Response) -> Option<String> {
-        response.returns.shift_remove(FAILURE_RETURN).map(|reason| reason.to_string())
-    }
-
     pub(in crate::ledger) fn is_undo(&self) -> bool {
         self.is_undo
     }
+}
+
+/// Encodes a recording for a request. Returns `None` if undo data is turned off.
+pub fn encode_undo_recording(recording: &UndoRecording) -> Option<Encoded> {
+    (recording.limits.runs > 0).then(|| Encoded::new(recording))
 }
 
 /// The description of a run in one user's store. This is the content of `run.json`.
@@ -185,7 +170,7 @@ pub enum UndoStep {
 pub struct StepRequest {
     pub(super) owner: TaskOwner,
     pub(super) runs: Vec<String>,
-    pub(super) step: UndoStep,
+    pub(in crate::ledger) step: UndoStep,
     pub(super) protection: Protection,
 }
 

@@ -9,6 +9,8 @@ use super::ATTEMPT_TIMEOUT;
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::{DeclaredAccounts, Query};
+use protocol::wire::{Mode, Permission, Request};
+use remote::unstable::run_request;
 use transport::{Become, Connection};
 
 /// Each refused attempt counts towards limits such as fail2ban's five.
@@ -110,14 +112,9 @@ impl Run {
         user: Option<&Become>,
     ) -> language::diagnostic::Result<String> {
         let args = [("_raw_params".into(), LIST_ACCOUNTS.into())].into_iter().collect();
-        let request = protocol::messages::Request {
-            id: self.new_request_id(),
-            module: "shell".into(),
-            args,
-            live: true,
-            ..Default::default()
-        };
-        let response = self.remotes.run(connection, user, request).await?;
+        let request =
+            Request::for_module(self.new_request_id(), "shell", args, Mode::Apply, Permission::Any);
+        let response = run_request(&self.remotes, connection, user, request).await?.response;
         Ok(response.returns.get("stdout").map(|text| text.reveal().to_string()).unwrap_or_default())
     }
 

@@ -7,10 +7,10 @@ use crate::apply::run::notifiers::OutlineStep;
 use crate::apply::run::selection::targeted_resources;
 use crate::apply::run::uncleared_handlers::discard_hint;
 use crate::graph::{Step, StepKind};
-use host::state::pending_handlers::Notification;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use protocol::messages::PendingHandler;
+use protocol::wire::Notification;
 
 /// A host's position at a flush.
 struct Position<'a> {

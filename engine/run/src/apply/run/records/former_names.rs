@@ -15,7 +15,8 @@ use language::locks::lock;
 use plan::UndeclaredResources;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{Ledger, OwnerOverlap, TaskOwner};
-use remote::PendingResponse;
+use protocol::wire::Completion;
+use remote::unstable::SentRequest;
 use std::collections::HashSet;
 use std::sync::Mutex;
 
@@ -83,7 +84,7 @@ fn former_host_name(
 /// the hosts.
 #[derive(Default)]
 #[must_use]
-pub struct PendingInspections(Vec<(String, Vec<PendingResponse>)>);
+pub struct PendingInspections(Vec<(String, Vec<SentRequest>)>);
 
 impl Run {
     /// Queries this run's hosts for former names and for resources that are no longer declared.
@@ -139,7 +140,7 @@ impl Run {
     ///
     /// A former name is the name that the host or project had in a ledger before it was renamed. A
     /// run is complete if all of the project's tasks for the host ran.
-    async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<PendingResponse>> {
+    async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<SentRequest>> {
         let report = self
             .run_report(host)
             .filter(|_| matches!(self.progress.exit_reason(host), None | Some(HostExit::Ended)))?;
@@ -217,14 +218,19 @@ impl Run {
             .collect();
         let mut needed_indices: HashSet<usize> = HashSet::new();
         if ledger_inspections.len() > 1 && !orphans.is_empty() {
-            // A task may now declare the resource through another agent. After `Close`, agents no
-            // longer have the run's declarations to merge.
+            // A task may now declare the resource through another agent. Once the run is
+            // recorded, agents no longer have its declarations to merge.
             report.run.hosts.iter_mut().for_each(|host_run| host_run.complete &= !is_recorded);
             for pending in
                 self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await
             {
                 needed_indices.extend(
-                    pending.wait().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten(),
+                    pending
+                        .wait()
+                        .await
+                        .iter()
+                        .flat_map(Completion::ledger_answer::<Vec<usize>>)
+                        .flatten(),
                 );
             }
         }

@@ -391,7 +391,7 @@ impl Run {
         {
             self.remotes.restart_ended_agents(host).await;
         }
-        // Agents answer in order, so the reply to `Close` covers these too.
+        // Agents answer in order, so the reply to `RecordRunEnd` covers these too.
         drop(self.query_running_agents(host, &query).await);
     }
 

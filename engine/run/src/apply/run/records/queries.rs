@@ -4,12 +4,13 @@
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
 use host::ledger::{Inspection, Query, RunReport};
+use host::unstable::ledger_query;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
-use protocol::messages::Response;
-use remote::PendingResponse;
+use protocol::wire::{Completion, Mode, Operation, Permission, Request};
+use remote::unstable::{SentRequest, run_request, send_to_running_agents};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -82,16 +83,13 @@ impl LedgerUsage {
 }
 
 /// Extracts the answer to a query from a host's response.
-pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, response: &Response) -> Result<T> {
-    Query::answer(response).map_err(|reason| remote::unreadable_ledger_error(host, &reason))
+pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, completion: &Completion) -> Result<T> {
+    completion.ledger_answer().map_err(|reason| remote::unreadable_ledger_error(host, &reason))
 }
 
 /// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is
 /// reported when the run is recorded.
-pub(crate) async fn await_inspections(
-    host: &str,
-    pending: Vec<PendingResponse>,
-) -> Vec<Inspection> {
+pub(crate) async fn await_inspections(host: &str, pending: Vec<SentRequest>) -> Vec<Inspection> {
     let mut inspections: Vec<Inspection> = Vec::new();
     for response in pending {
         match response.wait().await.and_then(|response| parse_answer::<Inspection>(host, &response))
@@ -129,6 +127,13 @@ impl Run {
         Some(report)
     }
 
+    /// Builds the request for a query. In a plan, the answer reflects the planned changes.
+    pub(crate) fn ledger_request(&self, query: &Query, permission: Permission) -> Request {
+        let mode = if self.live { Mode::Apply } else { Mode::PLAN };
+        let operation = Operation::QueryLedger(ledger_query(query));
+        Request::new(self.new_request_id(), operation, mode, permission)
+    }
+
     /// Sends a query to one user's agent, which is started if necessary, and waits for the answer.
     pub(crate) async fn query_ledger<T: DeserializeOwned>(
         &self,
@@ -136,24 +141,23 @@ impl Run {
         query: &Query,
     ) -> Result<T> {
         let _permit = self.limits.forks.acquire().await;
-        let mut request = query.request(self.new_request_id(), self.live);
+        let mut request = self.ledger_request(query, Permission::ReadOnly);
         if matches!(connection.kind, ConnectionKind::Local) {
             // The directories above the project do not make a file private.
-            request.folder = std::env::current_dir().ok();
+            request.directory = std::env::current_dir().ok();
         }
-        let response = self.remotes.run(connection, user.as_ref(), request).await?;
+        let response = run_request(&self.remotes, connection, user.as_ref(), request).await?;
         parse_answer(&connection.host, &response)
     }
 
     /// Sends a query to every running agent of a host, without waiting for the answers.
-    pub(crate) async fn query_running_agents(
-        &self,
-        host: &str,
-        query: &Query,
-    ) -> Vec<PendingResponse> {
-        self.remotes
-            .send_to_running_agents(host, &query.request(self.new_request_id(), self.live))
-            .await
+    pub(crate) async fn query_running_agents(&self, host: &str, query: &Query) -> Vec<SentRequest> {
+        send_to_running_agents(
+            &self.remotes,
+            host,
+            &self.ledger_request(query, Permission::ReadOnly),
+        )
+        .await
     }
 
     /// Returns the login for the ledger of a `become` user of earlier tasks.

@@ -3,10 +3,11 @@
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use host::ledger::undo::UndoRecording;
+use host::unstable::encode_undo_recording;
 use language::locks::lock;
 use plan::annotations::UndoSummary;
 use protocol::ledger::TaskOwner;
-use protocol::messages::{Request, Response};
+use protocol::wire::Request;
 use std::sync::Mutex;
 
 /// The runs that an undo reverts.
@@ -89,14 +90,12 @@ impl Run {
 
     /// Makes a host keep undo data for a request.
     pub(crate) fn keep_undo_data(&self, host: &str, request: &mut Request) {
-        if let Some(recording) = self.undo_recording(host) {
-            recording.attach_to(request);
-        }
+        request.undo_recording = self.undo_recording(host).as_ref().and_then(encode_undo_recording);
     }
 
-    /// Marks a task as irreversible if the response says that the host could not keep undo data.
-    pub(crate) fn check_undo_data(&self, host: &str, task: &str, response: &mut Response) {
-        if let Some(reason) = UndoRecording::take_failure(response) {
+    /// Marks a task as irreversible if the host could not keep undo data for it.
+    pub(crate) fn check_undo_data(&self, host: &str, task: &str, failure: Option<String>) {
+        if let Some(reason) = failure {
             self.record_irreversible(host, task, &format!("no undo data was kept: {reason}"));
         }
     }

@@ -2,13 +2,9 @@
 //! query.
 
 use host::Host;
-use host::ledger::TaskSecrets;
-use host::ledger::undo::UndoRecording;
 use host::packages::PackageManager;
-use host::state::handler_queries::NOTIFIER_ARGUMENT;
-use protocol::messages::{Request, ToAgent};
-use protocol::review::REVIEW_ARGUMENT;
 use protocol::value::{Map, Value};
+use protocol::wire::{Operation, Request, ToAgent};
 use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
@@ -48,9 +44,10 @@ fn install_args(request: &Request) -> Option<(Map, Vec<String>)> {
 }
 
 /// Splits a task's arguments into those that affect how it installs, and the package names. `None`
-/// unless its state is `present` and it is neither an undo nor limited to targeted resources.
+/// unless its state is `present` and it runs its module without a limit to targeted resources.
 fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
-    let is_ordinary_task = request.undo.is_none() && request.only.is_none();
+    let is_ordinary_task =
+        matches!(request.operation, Operation::RunModule) && request.targets.is_none();
     let (mut options, mut names) = (request.args.clone(), Vec::new());
     for key in ["name", "package", "pkg"] {
         match options.shift_remove(&Value::str(key)).as_ref().map(Value::reveal) {
@@ -61,10 +58,6 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     }
     let names: Vec<String> =
         names.iter().map(|name| name.trim().to_string()).filter(|name| !name.is_empty()).collect();
-    options.shift_remove(REVIEW_ARGUMENT);
-    options.shift_remove(NOTIFIER_ARGUMENT);
-    options.shift_remove(TaskSecrets::ARGUMENT);
-    options.shift_remove(UndoRecording::ARGUMENT);
     let state = options.shift_remove(&Value::str("state")).map(|state| state.to_string());
     let is_install = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
     options.retain(|name, value| {
@@ -81,9 +74,16 @@ pub fn wait_for_queued_installs(
     queue: &mut VecDeque<ToAgent>,
     jobs: &Receiver<ToAgent>,
 ) -> bool {
-    // Only wait in a plan, for a request that has a queue position (`turn`) and no rollback timer
-    // (`guard`).
-    if request.live || request.turn.is_none() || request.guard.is_some() {
+    let should_wait = benefits_from_waiting(request, host);
+    if should_wait {
+        receive_requests(queue, jobs, |job| matches!(job, ToAgent::Run(_)));
+    }
+    should_wait
+}
+
+/// Returns true if a queued task plans to install new packages, without a rollback timer.
+pub(crate) fn benefits_from_waiting(request: &Request, host: &mut Host) -> bool {
+    if request.is_live() || request.queue_position.is_none() || request.rollback_timer.is_some() {
         return false;
     }
     let Some((_, names)) =
@@ -94,16 +94,20 @@ pub fn wait_for_queued_installs(
     // For the other managers, a plan only queries the installed packages, which is fast.
     let manager = manager_for_module(&request.module)
         .filter(|manager| matches!(manager, PackageManager::Apt | PackageManager::Dnf));
-    if !manager.is_some_and(|manager| host.packages().may_need_install(manager, &names)) {
-        return false;
-    }
-    let is_run_job = |job: &ToAgent| matches!(job, ToAgent::Run(_));
+    manager.is_some_and(|manager| host.packages().may_need_install(manager, &names))
+}
+
+/// Adds the messages that arrive to `queue`, until there is a pause or one is not a request.
+pub(crate) fn receive_requests<M>(
+    queue: &mut VecDeque<M>,
+    jobs: &Receiver<M>,
+    is_request: fn(&M) -> bool,
+) {
     let deadline = Instant::now() + MAX_WAIT;
-    while Instant::now() < deadline && queue.back().is_none_or(is_run_job) {
+    while Instant::now() < deadline && queue.back().is_none_or(is_request) {
         let Ok(job) = jobs.recv_timeout(IDLE_TIMEOUT) else { break };
         queue.push_back(job);
     }
-    true
 }
 
 /// Returns the packages that queued tasks install with the same options as this one.
@@ -118,14 +122,12 @@ pub fn queued_packages(request: &Request, queue: &VecDeque<ToAgent>) -> Vec<Stri
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::wire::{Mode, Permission};
     use serde_json::json;
 
     fn task(module: &str, args: &serde_json::Value) -> Request {
-        Request {
-            module: module.into(),
-            args: Value::from_json(args).as_map().cloned().unwrap_or_default(),
-            ..Request::default()
-        }
+        let args = Value::from_json(args).as_map().cloned().unwrap_or_default();
+        Request::for_module(0, module, args, Mode::PLAN, Permission::ReadOnly)
     }
 
     #[test]

@@ -1,0 +1,64 @@
+//! Sends requests to agents. This is not part of the public API.
+
+use crate::Remotes;
+pub use crate::host::{SentRequest, removes_user};
+use language::diagnostic::Result;
+use protocol::wire::{Completion, Request, ToAgent};
+use transport::{Become, Connection};
+
+/// Runs a request on a host as a user. On first use, connects, uploads the agent and starts it.
+/// Requests to one host are answered in order.
+///
+/// # Errors
+/// Kind `Unreachable` if the host is unreachable, rejects the key or drops the connection; `Failed`
+/// or `NoUser` if privilege escalation fails.
+pub async fn run_request(
+    remotes: &Remotes,
+    connection: &Connection,
+    user: Option<&Become>,
+    request: Request,
+) -> Result<Completion> {
+    send_request(remotes, connection, user, Box::new(request)).await?.wait().await
+}
+
+/// Like [`run_request`], but returns without waiting for the result.
+///
+/// # Errors
+/// As for [`run_request`].
+pub async fn send_request(
+    remotes: &Remotes,
+    connection: &Connection,
+    user: Option<&Become>,
+    request: Box<Request>,
+) -> Result<SentRequest> {
+    remotes.host(connection).send_request(&remotes.shared, user, request).await
+}
+
+/// Sends a request to every live agent of a host, and returns without waiting for the results.
+pub async fn send_to_running_agents(
+    remotes: &Remotes,
+    host: &str,
+    request: &Request,
+) -> Vec<SentRequest> {
+    let (hosts, mut sent) = (remotes.hosts().named(host).to_vec(), Vec::new());
+    for host in hosts {
+        sent.extend(host.send_to_running_agents(request).await);
+    }
+    sent
+}
+
+/// Records in a host's plan that a task may or may not run, so anything it would create may exist
+/// from now on. `description` names the task.
+///
+/// # Errors
+/// As for [`run_request`].
+pub async fn record_uncertain_task(
+    remotes: &Remotes,
+    connection: &Connection,
+    user: Option<&Become>,
+    request: Box<Request>,
+    description: String,
+) -> Result<()> {
+    let message = ToAgent::PlanConditionalTask { request, description };
+    remotes.host(connection).send_to_overlay_holder(&remotes.shared, user, message).await
+}

@@ -1,0 +1,36 @@
+//! The messages about pending handlers. Hosts also store `Notification` in `handlers.json`, so its
+//! fields must remain readable.
+
+use crate::messages::PendingHandler;
+use serde::{Deserialize, Serialize};
+
+/// A query about the pending handlers of the agent's user.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum HandlerQuery {
+    /// Return all of them.
+    List,
+    /// Remove these, and return an empty list once that is on disk.
+    Remove(Vec<PendingHandler>),
+}
+
+/// The task that notified a handler.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notifier {
+    /// Identifies the task within its play. Only the controller interprets it.
+    pub key: String,
+    /// The task's name.
+    pub task: String,
+    /// The task's project.
+    pub project: Option<String>,
+}
+
+/// A pending handler as a host stores it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notification {
+    /// The handler that was notified.
+    #[serde(flatten)]
+    pub pending: PendingHandler,
+    /// The last task that notified it; `None` for a prune, and in files of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifier: Option<Notifier>,
+}

@@ -1,0 +1,306 @@
+//! The controller's request to run a module, or another operation on a host.
+
+use super::{Encoded, Notifier};
+use crate::change::ResourcePattern;
+use crate::ledger::{Task, TaskMetadata};
+use crate::messages::{
+    JournalStep, PendingHandler, QueuePosition, ReviewedPackages, RollbackTimer, UndoRequest,
+};
+use crate::protection::Protection;
+use crate::review::Review;
+use crate::value::Map;
+use serde::{Deserialize, Serialize};
+use std::ops::Not;
+use std::path::PathBuf;
+
+/// No name is longer (`PATH_MAX`), so a longer secret cannot occur in one.
+const MAX_NAME_BYTES: usize = 4096;
+
+/// One operation on a host. It has no `Default`, so that no sender can omit its [`Mode`] or its
+/// [`Permission`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Request {
+    /// The request ID, chosen by the controller and repeated in the response.
+    pub id: u64,
+    /// What to do.
+    pub operation: Operation,
+    /// Whether the host is changed, and otherwise how the changes are simulated.
+    pub mode: Mode,
+    /// The changes that the request may make to the host.
+    pub permission: Permission,
+    /// What the request must not destroy, whatever its permission.
+    #[serde(default, skip_serializing_if = "Protection::is_empty")]
+    pub protection: Protection,
+    /// The package changes that the reviewed plan has for this task; no others are allowed. `None`
+    /// without a reviewed plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reviewed_packages: Option<ReviewedPackages>,
+    /// The short name of the module to run, or to which the operation's changes are attributed.
+    pub module: String,
+    /// The module's arguments, rendered, without secret marks.
+    pub args: Map,
+    /// The task's environment variables.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub environment: Vec<(String, String)>,
+    /// The task's working directory; `None` for the agent's own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<PathBuf>,
+    /// The module's timeout; 0 for no limit.
+    pub timeout_seconds: u64,
+    /// A stable ID that distinguishes the task from others that declare the same resources
+    /// elsewhere; empty if there is none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub task_id: String,
+    /// The task's details for the ledger; `None` if it is not recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<TaskMetadata>,
+    /// The handlers that this task notifies. They are recorded before its first change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notified_handlers: Vec<PendingHandler>,
+    /// The task to store with those handlers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notifier: Option<Notifier>,
+    /// The run under which undo data is kept: a `host::ledger::undo::UndoRecording`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undo_recording: Option<Encoded>,
+    /// True if the arguments contain a secret, which makes the files that the task writes secret
+    /// too.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub has_secrets: bool,
+    /// What to keep out of the ledger and the undo data.
+    #[serde(default, skip_serializing_if = "Secrets::is_empty")]
+    pub secrets: Secrets,
+    /// The redacted form of the text that the task writes, if that text contains secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub redacted_content: Option<String>,
+    /// In a plan: set if [`crate::value::UNKNOWN_PLACEHOLDER`] replaces some values in the
+    /// arguments, and describes what they depend on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placeholder_cause: Option<String>,
+    /// True if the run has not yet planned a change on any host, so a failure now would also occur
+    /// in the apply.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub is_before_any_change: bool,
+    /// True if only the changes are used, not the return values, so expensive values may be
+    /// omitted.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub is_result_unused: bool,
+    /// Its position in the queue; `None` for a request that is never refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queue_position: Option<QueuePosition>,
+    /// The ID under which the host backs up whatever affects login access before changing it;
+    /// `None` unless the connection uses SSH.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_backup_id: Option<String>,
+    /// A timer that rolls back the task's changes unless a new connection disarms it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback_timer: Option<RollbackTimer>,
+    /// The targeted resources. A task that manages none of them is only planned, not applied.
+    /// `None` targets everything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub targets: Option<Vec<ResourcePattern>>,
+    /// Identifies the step in the host's journal, so that the run can be resumed; `None` if it is
+    /// not journalled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<Box<JournalStep>>,
+    /// True if an earlier step of a resumed run has changed something. The results of probes that
+    /// the interrupted run had sent ahead are outdated then.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub are_probes_outdated: bool,
+}
+
+/// What a request does.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Operation {
+    /// Runs the request's module.
+    RunModule,
+    /// Reads or updates the ledger or the undo data.
+    QueryLedger(LedgerQuery),
+    /// Only looks up or records the request's journal step, whose work happens elsewhere.
+    JournalOnly,
+    /// Introduces drift in the resources of a recorded task, to test whether the task repairs it.
+    InjectDrift(Box<Task>),
+    /// Removes the resources of a task of ledger version 1. Only library callers send it.
+    PruneTask(Box<UndoRequest>),
+}
+
+/// A query or update of the ledger or the undo data.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LedgerQuery {
+    /// A `host::ledger::Query`.
+    pub query: Encoded,
+    /// True if it may run modules that the core agent lacks.
+    pub needs_full_agent: bool,
+    /// The account that it removes. That user's agents must be stopped first.
+    pub removed_user: Option<String>,
+}
+
+/// Whether a request changes the host, and otherwise how its changes are simulated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Mode {
+    /// Changes the host, and discards the overlay.
+    Apply,
+    /// Changes the host, and preserves the overlay: a `check_mode: false` task in a plan.
+    ApplyDuringPlan,
+    /// Records the changes in the overlay, where later tasks see them.
+    Plan {
+        /// True if the task's author declares that its command changes nothing, so that the host's
+        /// state remains known.
+        is_declared_read_only: bool,
+    },
+    /// Ansible's check mode: like `Plan`, but ignores what earlier tasks would have changed.
+    Check {
+        /// As for `Plan`.
+        is_declared_read_only: bool,
+    },
+    /// Like `Check`, for a task that is replayed from the ledger. Content that is referenced by
+    /// digest is unavailable.
+    DriftCheck,
+}
+
+impl Mode {
+    /// The mode of an ordinary request in a plan.
+    pub const PLAN: Mode = Mode::Plan { is_declared_read_only: false };
+
+    /// Returns true if the host is really changed.
+    pub fn is_live(self) -> bool {
+        matches!(self, Mode::Apply | Mode::ApplyDuringPlan)
+    }
+
+    /// Returns the mode in which to simulate a request of this mode.
+    #[must_use]
+    pub fn simulated(self) -> Mode {
+        if self.is_live() { Mode::PLAN } else { self }
+    }
+}
+
+/// The changes that a request may make to the host. Simulated changes need no permission.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Permission {
+    /// Any change.
+    Any,
+    /// No change. A live request with this permission is a probe: the agent refuses it at its
+    /// first attempted change.
+    ReadOnly,
+    /// These changes, and any other that the controller approves.
+    Reviewed(Review),
+}
+
+/// The parts of a task that must not be stored on the host. The arguments that an agent receives
+/// are not otherwise marked as secret.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Secrets {
+    /// The secrets in the arguments. `None` if the controller did not list them.
+    pub texts: Option<Vec<String>>,
+    /// True if any argument may be secret.
+    pub is_no_log: bool,
+    /// True if the task has `diff: false`.
+    pub hides_diff: bool,
+}
+
+impl Secrets {
+    /// Lists the secrets of a task.
+    pub fn new<'t>(texts: impl Iterator<Item = &'t str>, is_no_log: bool) -> Secrets {
+        let texts = texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(str::to_owned);
+        Secrets { texts: Some(texts.collect()), is_no_log, hides_diff: false }
+    }
+
+    fn is_empty(&self) -> bool {
+        *self == Secrets::default()
+    }
+}
+
+impl Request {
+    /// Creates a request without a module or any of the optional fields.
+    pub fn new(id: u64, operation: Operation, mode: Mode, permission: Permission) -> Request {
+        Request {
+            id,
+            operation,
+            mode,
+            permission,
+            protection: Protection::default(),
+            reviewed_packages: None,
+            module: String::new(),
+            args: Map::default(),
+            environment: Vec::new(),
+            directory: None,
+            timeout_seconds: 0,
+            task_id: String::new(),
+            record: None,
+            notified_handlers: Vec::new(),
+            notifier: None,
+            undo_recording: None,
+            has_secrets: false,
+            secrets: Secrets::default(),
+            redacted_content: None,
+            placeholder_cause: None,
+            is_before_any_change: false,
+            is_result_unused: false,
+            queue_position: None,
+            access_backup_id: None,
+            rollback_timer: None,
+            targets: None,
+            step: None,
+            are_probes_outdated: false,
+        }
+    }
+
+    /// Creates a request to run a module.
+    pub fn for_module(
+        id: u64,
+        module: &str,
+        args: Map,
+        mode: Mode,
+        permission: Permission,
+    ) -> Request {
+        let request = Request::new(id, Operation::RunModule, mode, permission);
+        Request { module: module.to_owned(), args, ..request }
+    }
+
+    /// Returns true if the host is really changed.
+    pub fn is_live(&self) -> bool {
+        self.mode.is_live()
+    }
+
+    /// Returns true for a live request that was sent before its turn, and may change nothing.
+    pub fn is_probe(&self) -> bool {
+        self.is_live() && matches!(self.permission, Permission::ReadOnly)
+    }
+
+    /// Returns true if the ledger handles the request, rather than a module.
+    pub fn is_for_ledger(&self) -> bool {
+        matches!(self.operation, Operation::QueryLedger(_) | Operation::PruneTask(_))
+    }
+
+    /// Moves the permission and the protection into the review that the host enforces. Returns
+    /// `None` if there is nothing to enforce.
+    pub fn take_review(&mut self) -> Option<Review> {
+        let protection = std::mem::take(&mut self.protection);
+        match std::mem::replace(&mut self.permission, Permission::ReadOnly) {
+            Permission::Any if protection.is_empty() => None,
+            Permission::Any => Some(Review { protection, ..Review::allow_all() }),
+            Permission::ReadOnly => Some(Review::read_only()),
+            Permission::Reviewed(review) => Some(Review { protection, ..review }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::messages::{decode, encode};
+    use crate::value::Value;
+
+    #[test]
+    fn a_request_without_a_permission_is_rejected() {
+        let request = Request::for_module(1, "file", Map::default(), Mode::Apply, Permission::Any);
+        let fields: Value = decode(&encode(&request).unwrap()[4..]).unwrap();
+        let without = |name: &str| {
+            let mut fields = fields.as_map().unwrap().clone();
+            fields.shift_remove(name);
+            decode::<Request>(&encode(&Value::from(fields)).unwrap()[4..])
+        };
+        assert!(without("no such field").is_ok());
+        assert!(without("permission").is_err() && without("mode").is_err());
+    }
+}
