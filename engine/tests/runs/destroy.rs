@@ -118,6 +118,33 @@ fn a_role_leaves_what_other_roles_declare() {
 }
 
 #[test]
+fn a_task_of_a_play_has_no_role_whatever_its_name() {
+    let site = applied_project();
+    let task = "  tasks: [{name: 'web : note', copy: {dest: '{{ root }}/note', content: note}}]\n";
+    site.write("site.yaml", &format!("{SITE}{task}"));
+    site.engine(0, &["apply", "--yes", "--tags", "all,optional"]);
+    site.engine(0, &["destroy", "--yes", "--role", "web"]);
+    assert_eq!(file_names(&site, "a"), "base.conf both hosts note shared");
+    site.write("root/a/note", "edited");
+    site.engine(2, &["drift"]);
+}
+
+#[test]
+fn an_earlier_release_recorded_the_role_in_the_task_name() {
+    let site = applied_project();
+    let file = "state/engine/ledger.json";
+    let mut ledger: serde_json::Value = serde_json::from_str(&site.read(file)).unwrap();
+    for deployment in ledger["deployments"].as_array_mut().unwrap() {
+        for task in deployment["tasks"].as_array_mut().unwrap() {
+            task.as_object_mut().unwrap().remove("role").unwrap();
+        }
+    }
+    site.write(file, &ledger.to_string());
+    site.engine(0, &["destroy", "--yes", "--role", "web"]);
+    assert_eq!(file_names(&site, "a"), "base.conf both hosts shared");
+}
+
+#[test]
 fn a_project_is_destroyed_by_name_if_its_playbook_is_broken_or_gone() {
     let site = applied_project();
     std::fs::remove_dir_all(site.path("roles")).unwrap();

@@ -26,6 +26,7 @@ pub(crate) mod queries;
 pub mod released;
 mod removal;
 mod replay;
+mod role;
 pub(crate) mod run_log;
 mod secret_names;
 mod skipped;

@@ -1,6 +1,6 @@
 //! Items that the other crates of this project need. They are not part of the public API.
 
-pub use crate::ledger::queries::ledger_query;
+pub use crate::ledger::queries::{covers_orphan, ledger_query};
 pub use crate::ledger::run_log::handle_ledger_request;
 pub use crate::ledger::tracker::tracked_task;
 pub use crate::ledger::undo::capture::{begin_undo_recording, end_undo_recording};

@@ -4,7 +4,9 @@
 use crate::Host;
 use crate::ledger::journal::RunJournals;
 use crate::ledger::undo::{UndoRecording, capture};
-use crate::ledger::{ModuleRegistry, Query, RunLog, TaskSecrets, TrackedTask, run_log, tracker};
+use crate::ledger::{
+    ModuleRegistry, Query, RunLog, RunReport, TaskSecrets, TrackedTask, run_log, tracker,
+};
 use crate::traits::ModuleTraits;
 use protocol::messages::{Request, Response};
 use protocol::value::Value;
@@ -65,6 +67,13 @@ impl RunLog {
     ) -> Response {
         let request = request.clone().into();
         released::response(run_log::handle_ledger_request(self, host, modules, journals, &request))
+    }
+}
+
+impl RunReport {
+    /// Returns false if the run is limited to a role, and the task name does not start with it.
+    pub fn covers(&self, task_name: &str) -> bool {
+        self.role.is_none() || self.role.as_deref() == released::role_in_name(task_name)
     }
 }
 

@@ -465,9 +465,10 @@ impl FinishedStep {
     /// Returns the step's ledger record, converting it from the old format (`legacy_record`) if
     /// necessary.
     fn declaration(&self) -> Option<Declaration> {
-        self.declaration
-            .clone()
-            .or_else(|| self.legacy_record.clone().map(version1::declaration_from_version1))
+        let legacy = || self.legacy_record.clone().map(version1::declaration_from_version1);
+        let mut declaration = self.declaration.clone().or_else(legacy)?;
+        declaration.task.migrate_role();
+        Some(declaration)
     }
 
     /// Decodes the stored response, decrypting it with the step's key if it is secret.

@@ -189,7 +189,7 @@ impl Deployment {
         }
         let (tasks, positions): (Vec<TaskRecord>, Vec<usize>) = tasks.into_values().unzip();
         let replaced = Replacements::new(&tasks);
-        for task in self.tasks.iter_mut().filter(|task| report.covers(&task.name)) {
+        for task in self.tasks.iter_mut().filter(|task| report.covers_task(task)) {
             let resource_names = task
                 .primary_claims()
                 .filter_map(|claim| self.resources.get(&claim.id))
@@ -197,6 +197,7 @@ impl Deployment {
                 .collect();
             let recorded = RecordedTask {
                 name: &task.name,
+                role: task.role(),
                 location: &task.place,
                 module: Some(&task.module),
                 resource_names,

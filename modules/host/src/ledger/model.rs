@@ -186,6 +186,9 @@ pub(super) struct UserProfile {
 #[serde(default)]
 pub(super) struct TaskRecord {
     pub(super) name: String,
+    /// Empty for a task of a play. `None` only until the record of an earlier release is migrated.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) role: Option<String>,
     /// `file:line`.
     pub(super) place: String,
     pub(super) module: String,

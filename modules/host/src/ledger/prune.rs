@@ -386,6 +386,7 @@ impl OrphanSearch<'_> {
             entry: entry.clone(),
             container_name: container.map(|(_, entry)| entry.name.clone()).unwrap_or_default(),
             record: TaskRecord {
+                role: task.role.clone(),
                 module: task.module.clone(),
                 args: task.args.clone().filter(|_| needs_arguments && entry.kind != "package"),
                 environment: task.environment.clone(),

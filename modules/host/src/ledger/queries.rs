@@ -1,6 +1,6 @@
 //! The controller's ledger queries and their responses.
 
-use super::model::Commit;
+use super::model::{Commit, TaskRecord};
 use super::prune::Orphan;
 use super::skipped::SkippedTasks;
 use super::undo::{StepRequest, UndoRecording, UndoStep};
@@ -149,14 +149,14 @@ impl RunReport {
     }
 
     /// Returns false if the run is limited to a role, and the recorded task is not in that role.
-    pub fn covers(&self, task_name: &str) -> bool {
-        self.role.as_deref().is_none_or(|role| role_of(task_name) == Some(role))
+    pub(super) fn covers_task(&self, task: &TaskRecord) -> bool {
+        self.role.is_none() || self.role.as_deref() == task.role()
     }
 }
 
-/// Extracts the role from a recorded task name, which has the form `ROLE : TASK`.
-pub(super) fn role_of(task_name: &str) -> Option<&str> {
-    task_name.split_once(" : ").map(|(role, _)| role)
+/// Returns false if the run is limited to a role, and the orphan's task is not in that role.
+pub fn covers_orphan(report: &RunReport, orphan: &Orphan) -> bool {
+    report.covers_task(&orphan.record)
 }
 
 impl Query {

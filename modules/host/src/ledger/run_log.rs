@@ -6,9 +6,7 @@ use super::final_state::{RunActivity, positions_by_task};
 use super::journal::RunJournals;
 use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
 use super::prune::{Orphan, RequiredResources};
-use super::queries::{
-    DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, role_of,
-};
+use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary};
 use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask, tracked_task};
@@ -177,9 +175,7 @@ impl RunLog {
         {
             if belongs_to_run(&deployment) {
                 let tasks = deployment.tasks.iter().filter(|task| !task.claims.is_empty());
-                inspection
-                    .roles
-                    .extend(tasks.filter_map(|task| role_of(&task.name)).map(str::to_owned));
+                inspection.roles.extend(tasks.filter_map(|task| task.role()).map(str::to_owned));
             } else {
                 let (project, host) = (deployment.project.clone(), deployment.host.clone());
                 inspection.other_names.push(TaskOwner { project, host });

@@ -40,6 +40,7 @@ pub struct SkippedTask {
 /// The ledger's record of a task.
 pub(super) struct RecordedTask<'a> {
     pub(super) name: &'a str,
+    pub(super) role: Option<&'a str>,
     pub(super) location: &'a str,
     pub(super) module: Option<&'a str>,
     pub(super) resource_names: Vec<&'a str>,
@@ -107,14 +108,21 @@ impl SkippedTasks {
     /// Returns true if the task that was recorded with this name and `file:line` may be among the
     /// skipped ones.
     pub fn may_contain_task(&self, name: &str, location: &str) -> bool {
-        self.may_contain(&RecordedTask { name, location, module: None, resource_names: Vec::new() })
+        let role = protocol::wire::released::role_in_name(name);
+        self.may_contain(&RecordedTask {
+            name,
+            role,
+            location,
+            module: None,
+            resource_names: Vec::new(),
+        })
     }
 
     pub(super) fn may_contain(&self, recorded: &RecordedTask<'_>) -> bool {
         let file = file_of(recorded.location);
         // An include may be skipped although another include has run the same file or role.
         let matches_target = |target: &String| {
-            let is_role = recorded.name.split_once(" : ").is_some_and(|(role, _)| {
+            let is_role = recorded.role.is_some_and(|role| {
                 role.rsplit(['.', '/']).next() == target.rsplit(['.', '/']).next()
             });
             !target.is_empty()

@@ -140,6 +140,8 @@ impl Ledger {
     /// Migrates a ledger that has just been read, restores its secret paths and resolves symlinks.
     fn finish_loading(&mut self) {
         self.migrate();
+        let tasks = self.deployments.iter_mut().flat_map(|deployment| &mut deployment.tasks);
+        tasks.for_each(|task| task.migrate_role());
         self.reveal_secret_paths();
         self.deployments.iter_mut().for_each(resolve_links);
     }

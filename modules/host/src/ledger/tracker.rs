@@ -146,6 +146,7 @@ pub fn tracked_task(
         declaration.has_secrets = record.secret || has_key;
         declaration.task = TaskRecord {
             name: record.name.clone(),
+            role: Some(request.role.clone().unwrap_or_default()),
             place: record.place.clone(),
             invocation_digest: record.identity.clone(),
             hides_diff: secrets.hides_diff(),

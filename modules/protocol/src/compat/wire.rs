@@ -88,6 +88,12 @@ pub fn take_secrets(request: &mut messages::Request) -> Secrets {
     }
 }
 
+/// Extracts the role from a task name of the form `ROLE : TASK`. Released requests and records have
+/// no field for it.
+pub fn role_in_name(task_name: &str) -> Option<&str> {
+    task_name.split_once(" : ").map(|(role, _)| role)
+}
+
 /// Removes from a request whatever selects an operation other than running its module.
 fn take_operation(request: &mut messages::Request) -> Operation {
     let query = request.args.shift_remove(QUERY_ARGUMENT);
@@ -140,6 +146,11 @@ impl From<messages::Request> for Request {
             directory: request.folder,
             timeout_seconds: request.timeout,
             task_id: request.declarer,
+            role: request
+                .record
+                .as_ref()
+                .and_then(|task| role_in_name(&task.name))
+                .map(str::to_owned),
             record: request.record,
             notified_handlers: request.owes,
             notifier: None,

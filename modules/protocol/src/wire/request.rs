@@ -54,6 +54,9 @@ pub struct Request {
     /// The task's details for the ledger; `None` if it is not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<TaskMetadata>,
+    /// The role that the recorded task belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
     /// The handlers that this task notifies. They are recorded before its first change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notified_handlers: Vec<PendingHandler>,
@@ -227,6 +230,7 @@ impl Request {
             timeout_seconds: 0,
             task_id: String::new(),
             record: None,
+            role: None,
             notified_handlers: Vec::new(),
             notifier: None,
             undo_recording: None,

@@ -167,6 +167,7 @@ pub(crate) async fn send_with_journal_step(
         } else {
             Vec::new()
         },
+        role: record.as_ref().and(ctx.inherited.role.as_ref()).map(|role| role.name.clone()),
         record,
         has_secrets: secret,
         is_result_unused: ctx.task.register.is_none()

@@ -13,6 +13,7 @@ use crate::apply::run::settings::PruneSettings;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
 use host::ledger::SkippedTasks;
+use host::unstable::covers_orphan;
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
@@ -154,7 +155,7 @@ impl Run {
         let mut ledgers = self.orphans_in_ledgers(host, &report, warnings).await?;
         for ledger in &mut ledgers {
             // Another role may have orphans of its own.
-            ledger.orphans.retain(|orphan| report.covers(&orphan.task.name));
+            ledger.orphans.retain(|orphan| covers_orphan(&report, orphan));
             // Only an apply can confirm that the host was renamed, because it compares the tasks.
             for name in ledger.other_names.iter().filter(|name| self.may_be_former_name(host, name))
             {
