@@ -11,7 +11,7 @@ mod maintenance;
 mod module;
 mod outcome;
 mod play;
-mod run;
+pub(crate) mod run;
 mod task;
 
 use crate::graph::Context;
@@ -35,13 +35,13 @@ pub use plan::event::{Counts, UnfinishedHost};
 pub use run::batch::prompts::{PromptFn, Prompts};
 pub use run::confirmation::StepConfirmation;
 pub use run::destroy::DestroyScope;
+pub use run::options::{CommandLine, PruneSettings, ReviewedPlan};
 pub use run::progress::{HostExit, Progress};
 pub use run::records::undo::{UndoScope, UndoTarget};
 pub use run::selection::TargetFilter;
-pub use run::settings::{
-    CommandLine, MoreSettings, OfflineSettings, PruneSettings, ReviewedPlan, Settings, UndoSettings,
-};
-pub use run::{PlayListing, PlayOccurrence, Run, RunSetup};
+pub use run::{PlayListing, PlayOccurrence, Run};
+
+pub use crate::compat::apply_settings::*;
 
 #[doc(hidden)]
 pub use crate::compat::apply::*;
@@ -68,19 +68,19 @@ impl Run {
         let graphs = self.build_graphs(paths);
         self.report_file_warnings();
         graphs?;
-        // `forgetful` is set under an Ansible command name, where the output must match Ansible's.
-        if !self.settings.forgetful {
+        // Under an Ansible command name, the output must match Ansible's.
+        if !self.options.uses_ansible_behaviour {
             self.compiler.unknown_tag_warnings().into_iter().for_each(|warning| self.warn(warning));
         }
-        if let Some(run) = &self.more_settings.takes_over {
+        if let Some(run) = &self.options.taken_over_run {
             self.take_over(run, &self.playbook_hosts(paths)?).await?;
-        } else if let Some(plan) =
-            self.more_settings.plan.as_ref().filter(|_| self.settings.resumes)
+        } else if let Some(plan) = self.options.saved_plan.as_ref().filter(|_| self.options.resumes)
         {
             self.resume_saved_plan(plan, &self.playbook_hosts(paths)?).await?;
-        } else if self.settings.resumes {
+        } else if self.options.resumes {
             self.resume(&self.playbook_hosts(paths)?).await?;
-        } else if let Some(plan) = self.more_settings.plan.as_ref().filter(|_| self.live) {
+        } else if let Some(plan) = self.options.saved_plan.as_ref().filter(|_| self.mode.is_apply())
+        {
             self.mark_plan_applied(plan, &self.playbook_hosts(paths)?).await?;
         }
         self.publish_takeover_data(paths).await;

@@ -6,6 +6,12 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+pub(crate) mod settings;
+
+/// Documented items of `apply`, unlike the aliases below.
+pub(crate) mod apply_settings {
+    pub use super::settings::{MoreSettings, OfflineSettings, RunSetup, Settings, UndoSettings};
+}
 
 pub(crate) mod apply {
     pub use crate::apply::{

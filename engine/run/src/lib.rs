@@ -11,4 +11,6 @@ pub mod declarations;
 pub mod explain;
 pub mod graph;
 pub mod rules;
+#[doc(hidden)]
+pub mod unstable;
 pub mod vars;

@@ -35,6 +35,7 @@ use report::plan::text::Style;
 use report::plan::{html, no_ops, text};
 use report::resume_hint;
 use run::apply::{HostExit, PruneSettings, Run};
+use run::unstable::options_of;
 use signals::handle_signals;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -650,9 +651,12 @@ pub(super) async fn run_apply(
 fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
-    // With `--target` (`aims`), the tasks that were not selected are not unfinished work.
-    let unfinished =
-        if run.settings.aims.is_empty() { run.progress.unfinished_hosts() } else { Vec::new() };
+    // With `--target`, the tasks that were not selected are not unfinished work.
+    let unfinished = if options_of(run).targets.is_empty() {
+        run.progress.unfinished_hosts()
+    } else {
+        Vec::new()
+    };
     let unfinished = resume_hint::render(&unfinished, Paint::stderr());
     let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if unfinished.is_empty() => "",

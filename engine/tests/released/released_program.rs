@@ -1,6 +1,6 @@
 //! A program written against release 0.1.0 must still compile and behave the same. It builds every
 //! struct field by field, so adding a field breaks this test. Put new fields elsewhere, such as in
-//! `MoreSettings`.
+//! `RunOptions`.
 
 use engine::apply::{Progress, Prompts, Run, Settings, Setup};
 use engine::event::{Event, Observer};

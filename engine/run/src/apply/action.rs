@@ -59,14 +59,14 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
         ctx.run.host_secrets.share_with_all_hosts(ctx.host);
     }
     let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
-    // A result can be unknown only in a plan, or if `--target` (`aims`) skips some tasks.
-    let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
+    // A result can be unknown only in a plan, or if `--target` skips some tasks.
+    let may_be_unknown = !ctx.run.mode.is_apply() || !ctx.run.options.targets.is_empty();
     // The subject is what the task acts on, such as a path. It labels an unknown result.
     let subject_argument = may_be_unknown.then(|| subject::only_subject_argument(&args));
     let snapshot_key = ctx
         .run
-        .more_settings
-        .recorder
+        .options
+        .snapshot_recorder
         .as_ref()
         .and_then(|_| recording::snapshot_key(ctx, scope, name, &args));
     let asks_for_version = snapshot_key.is_some() && crate::declarations::asks_for_version(&args);

@@ -89,7 +89,7 @@ fn with_placeholders(
             &[&CONTENT_ARGUMENTS[..], &ACCOUNT_ARGUMENTS, passwords].concat(),
         )
     };
-    if ctx.run.live || scope.hidden { None } else { substitute() }
+    if ctx.run.mode.is_apply() || scope.hidden { None } else { substitute() }
 }
 
 /// Substitutes placeholders for the unknown parts of the arguments in `names`. Returns `None` if
@@ -162,7 +162,8 @@ pub(crate) async fn run_module(
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     let job = background::async_settings(ctx, scope)?;
-    if let Some(async_options) = job.filter(|_| ctx.run.live && ctx.targeted_resources().is_none())
+    if let Some(async_options) =
+        job.filter(|_| ctx.run.mode.is_apply() && ctx.targeted_resources().is_none())
     {
         return Box::pin(background::run(ctx, scope, &target, &name, args, async_options)).await;
     }
@@ -202,7 +203,7 @@ pub(crate) async fn run_module(
         result.returns.shift_remove("invocation");
     }
     if let Some((_, poll)) =
-        job.filter(|_| ctx.run.fleet.prediction.is_some() && result.status == Status::Ok)
+        job.filter(|_| ctx.run.mode.predicts_apply() && result.status == Status::Ok)
     {
         background::predict_result(&mut result, poll);
     }
@@ -229,7 +230,7 @@ pub(crate) async fn run_module(
             false => ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
         });
     }
-    if ctx.run.live && !applies_all_changes(ctx, scope)? {
+    if ctx.run.mode.is_apply() && !applies_all_changes(ctx, scope)? {
         return Ok(without_unknown_values(result));
     }
     Ok(result)
@@ -256,7 +257,7 @@ pub(crate) async fn run_module_on(
         return Ok(ctx.targeted_result(response, target));
     }
     let result = result_from_response(response, target.delegate.clone());
-    Ok(if ctx.run.live && !applies_all_changes(ctx, scope)? {
+    Ok(if ctx.run.mode.is_apply() && !applies_all_changes(ctx, scope)? {
         without_unknown_values(result)
     } else {
         result
@@ -356,7 +357,7 @@ pub(crate) async fn unknown_arguments_result(
     args: &Map,
     cause: &str,
 ) -> ActionResult {
-    if !ctx.run.live && !modules::registry::is_read_only(module) {
+    if !ctx.run.mode.is_apply() && !modules::registry::is_read_only(module) {
         mark_changes_unknown(ctx, scope, args, &format!("the task `{}`", ctx.task_info.name)).await;
     }
     ActionResult::unknown(format!("depends on {cause}"))
@@ -374,6 +375,6 @@ fn includes_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
     };
     let is_enabled = variable
         .and_then(|value| bool::from_value(&value).ok())
-        .unwrap_or(ctx.run.more_settings.invocation);
+        .unwrap_or(ctx.run.options.injects_invocation);
     is_enabled || ctx.run.fleet.options.verbosity > 2
 }

@@ -96,7 +96,7 @@ pub(crate) fn build_graph(
     if !run.is_rejected_by_rule() && steps.iter().any(may_change) {
         run.require_plan_for(&batch.instance.batch)?;
     }
-    if !run.live {
+    if !run.mode.is_apply() {
         run.package_tasks.add_upcoming_play(&batch.instance, &steps);
     }
     lock(&run.upcoming_plays).push_back(UpcomingPlay {
@@ -176,7 +176,7 @@ pub(crate) async fn run(
     hosts.iter().for_each(|h| run.progress.enter_play(h));
     hosts
         .iter()
-        .filter(|_| run.settings.project.is_some())
+        .filter(|_| run.options.project.is_some())
         .for_each(|host| run.records.ledger_usage.record_play(host, &name));
     let is_active = |host: &String| run.progress.exit_reason(host).is_none();
     hosts
@@ -219,7 +219,7 @@ pub(crate) async fn run(
                 .play
                 .keywords
                 .get("check_mode")
-                .map_or(!run.live, |node| run.is_known_true(node, &scope)),
+                .map_or(!run.mode.is_apply(), |node| run.is_known_true(node, &scope)),
             wave: (batch_count > 1).then_some(SerialBatch {
                 number: number + 1,
                 of: batch_count,
@@ -267,12 +267,12 @@ fn max_fail_percentage(
 async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
     let steps = skip_to_start_task(run, steps);
     lock(&batch.outline).retain(&steps);
-    if !run.live {
+    if !run.mode.is_apply() {
         run.package_tasks.begin_batch(&batch.instance, &steps);
     }
     let flush = steps
         .iter()
-        .rfind(|step| run.settings.prune.is_some() && matches!(step.kind, StepKind::Flush(None)))
+        .rfind(|step| run.options.prune.is_some() && matches!(step.kind, StepKind::Flush(None)))
         .cloned();
     walk_steps(run, &batch, steps, batch.hosts()).await;
     batch.clear_finished_handlers(run).await;
@@ -336,7 +336,7 @@ pub(crate) async fn run_handlers(
         play,
         hosts: hosts.clone(),
         free,
-        checks: !run.live,
+        checks: !run.mode.is_apply(),
         wave: None,
     });
     for (host, names) in notified {
@@ -391,7 +391,7 @@ fn compile(
     }
     let strategy = render_play_keyword(run, play.strategy.as_ref(), scope)?
         .map(|v| v.to_string())
-        .or_else(|| run.settings.strategy.clone());
+        .or_else(|| run.options.strategy.clone());
     let strategy = match strategy.as_deref().map(|s| s.rsplit('.').next().unwrap_or(s)) {
         None | Some("linear") => Strategy::Linear,
         Some("free" | "host_pinned") => Strategy::Free,
@@ -406,7 +406,7 @@ fn compile(
     dependency_index.index_variables(&expansion.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let forces_handlers = match render_play_keyword(run, play.force_handlers.as_ref(), scope)? {
-        None => run.settings.force_handlers,
+        None => run.options.force_handlers,
         value => flag(value),
     };
     let batch = Arc::new(Batch {

@@ -11,7 +11,9 @@ pub(crate) mod host_queue;
 pub(crate) mod inventory_state;
 pub(crate) mod known_secrets;
 pub(crate) mod limits;
+pub(crate) mod mode;
 pub(crate) mod notifiers;
+pub(crate) mod options;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod python_libraries;
@@ -20,9 +22,9 @@ pub(crate) mod redaction;
 pub(crate) mod review;
 pub(crate) mod rules;
 pub(crate) mod selection;
-pub(crate) mod settings;
 mod uncleared_handlers;
 
+use crate::compat::settings::{Settings, released_settings};
 use crate::graph::Step;
 use crate::graph::compile::Compiler;
 use crate::vars::Fleet;
@@ -36,7 +38,9 @@ use language::diagnostic::Diagnostic;
 use language::template::{Scope, Templates};
 use language::yaml::Node;
 use limits::ConcurrencyLimits;
+use mode::Mode;
 use notifiers::UpcomingPlay;
+use options::RunOptions;
 use package_tasks::PackageTasks;
 use plan::compare::{Guard, GuardedRun};
 use plan::event::{Event, Observer};
@@ -49,7 +53,6 @@ use records::commit::CommitLookup;
 use remote::Remotes;
 use rules::RunRules;
 use selection::SelectionState;
-use settings::{MoreSettings, Settings};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
@@ -67,13 +70,17 @@ pub struct Run {
     /// Receives all events.
     pub observer: Arc<dyn Observer>,
     /// True for an apply, false for a plan.
+    #[cfg_attr(clippy, deprecated = "a copy for library callers; use `mode`")]
     pub live: bool,
     /// Options.
+    #[cfg_attr(clippy, deprecated = "a copy for library callers; use `options`")]
     pub settings: Settings,
     /// A handle to this run, which `to_arc` upgrades.
     weak_self: Weak<Run>,
-    /// Additional options.
-    pub(crate) more_settings: MoreSettings,
+    /// What the run does.
+    pub(crate) mode: Mode,
+    /// The options from the command line and `ansible.cfg`.
+    pub(crate) options: RunOptions,
     /// The state of each host: failures, notified handlers, counts.
     pub progress: Progress,
     /// The steps of each host that are in flight.
@@ -146,8 +153,8 @@ pub struct PlayListing {
     pub tasks: Vec<(String, Vec<String>)>,
 }
 
-/// The components needed to create a run.
-pub struct RunSetup {
+/// The components of a new run.
+pub struct RunParts {
     /// The inventory, and the variables of all hosts.
     pub fleet: Arc<Fleet>,
     /// Compiles plays into steps.
@@ -156,60 +163,61 @@ pub struct RunSetup {
     pub remotes: Remotes,
     /// Receives all events.
     pub observer: Arc<dyn Observer>,
-    /// True for an apply, false for a plan.
-    pub live: bool,
-    /// Options.
-    pub settings: Settings,
+    /// What the run does.
+    pub mode: Mode,
+    /// Its options.
+    pub options: RunOptions,
     /// The inventory sources.
     pub inventory_sources: Vec<String>,
 }
 
+/// Creates a run without starting it.
+#[cfg_attr(clippy, expect(deprecated, reason = "the released fields must have values"))]
+pub fn new_run(parts: RunParts) -> Arc<Run> {
+    language::files::planned::clear();
+    transport::raise_open_file_limit(language::locks::read(&parts.fleet.inventory).hosts.len());
+    let observer = parts.observer.clone();
+    parts.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
+    let playbook = parts.options.playbook.as_deref().filter(|_| parts.options.project.is_some());
+    let commit = playbook.map(CommitLookup::start).unwrap_or_default();
+    Arc::new_cyclic(|this| Run {
+        weak_self: this.clone(),
+        commit,
+        upcoming_plays: Mutex::default(),
+        finished_batches: Mutex::default(),
+        templates: parts.compiler.templates.clone(),
+        limits: ConcurrencyLimits::new(parts.options.forks),
+        fleet: parts.fleet,
+        compiler: parts.compiler,
+        remotes: parts.remotes,
+        observer: parts.observer,
+        live: parts.mode.is_apply(),
+        mode: parts.mode,
+        selection: SelectionState::new(parts.options.start_at.clone()),
+        settings: released_settings(&parts.options),
+        options: parts.options,
+        progress: Progress::default(),
+        queues: HostQueues::default(),
+        package_tasks: PackageTasks::default(),
+        records: RunRecords::start(),
+        rules: RunRules::default(),
+        access_changes: AccessChanges::default(),
+        inventory: InventoryState::new(parts.inventory_sources),
+        host_secrets: HostSecrets::default(),
+        python_libraries: PythonLibraries::default(),
+        next_request_id: AtomicU64::new(1),
+        stats: Mutex::default(),
+        termination: Termination::default(),
+        has_used_become: AtomicBool::new(false),
+    })
+}
+
+/// Returns the options of a run.
+pub fn options_of(run: &Run) -> &RunOptions {
+    &run.options
+}
+
 impl Run {
-    /// Creates a run without starting it.
-    pub fn new(setup: RunSetup) -> Arc<Run> {
-        Run::with_more_settings(setup, MoreSettings::default())
-    }
-
-    /// Like `new`, with additional options.
-    pub fn with_more_settings(setup: RunSetup, more_settings: MoreSettings) -> Arc<Run> {
-        language::files::planned::clear();
-        transport::raise_open_file_limit(language::locks::read(&setup.fleet.inventory).hosts.len());
-        let observer = setup.observer.clone();
-        setup.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
-        let playbook =
-            more_settings.playbook.as_deref().filter(|_| setup.settings.project.is_some());
-        let commit = playbook.map(CommitLookup::start).unwrap_or_default();
-        Arc::new_cyclic(|this| Run {
-            weak_self: this.clone(),
-            commit,
-            upcoming_plays: Mutex::default(),
-            finished_batches: Mutex::default(),
-            templates: setup.compiler.templates.clone(),
-            limits: ConcurrencyLimits::new(setup.settings.forks),
-            fleet: setup.fleet,
-            compiler: setup.compiler,
-            remotes: setup.remotes,
-            observer: setup.observer,
-            live: setup.live,
-            selection: SelectionState::new(setup.settings.start_at.clone()),
-            settings: setup.settings,
-            more_settings,
-            progress: Progress::default(),
-            queues: HostQueues::default(),
-            package_tasks: PackageTasks::default(),
-            records: RunRecords::start(),
-            rules: RunRules::default(),
-            access_changes: AccessChanges::default(),
-            inventory: InventoryState::new(setup.inventory_sources),
-            host_secrets: HostSecrets::default(),
-            python_libraries: PythonLibraries::default(),
-            next_request_id: AtomicU64::new(1),
-            stats: Mutex::default(),
-            termination: Termination::default(),
-            has_used_become: AtomicBool::new(false),
-        })
-    }
-
     /// Returns the shared handle to this run, for public API methods that take `&self`.
     pub(crate) fn to_arc(&self) -> Option<Arc<Run>> {
         self.weak_self.upgrade()

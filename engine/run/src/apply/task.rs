@@ -71,7 +71,7 @@ pub(crate) async fn run_task(
         run_and_commit(run, batch, step, host, slot, snapshot),
     )
     .await;
-    if run.live
+    if run.mode.is_apply()
         && (!pipelining::reports_all_changes(run, step)
             || run.fleet.executed_lookup_count() != executed_before)
     {
@@ -112,8 +112,9 @@ async fn run_and_commit(
     let task = rendered_task.as_ref().unwrap_or(task);
     let handler_index =
         if let StepKind::Handler(_, number) = step.kind { Some(number) } else { None };
-    let may_not_be_notified = handler_index
-        .is_some_and(|number| !run.live && run.progress.take_uncertain_notification(host, number));
+    let may_not_be_notified = handler_index.is_some_and(|number| {
+        !run.mode.is_apply() && run.progress.take_uncertain_notification(host, number)
+    });
     let may_speculate = pipelining::may_speculate(run, step);
     let ctx = TaskContext {
         handler_index,
@@ -147,12 +148,12 @@ async fn run_and_commit(
         slot.wait_for_turn().await;
     }
     let status = outcome.status;
-    if !run.live && unknown::may_fail(&outcome) {
+    if !run.mode.is_apply() && unknown::may_fail(&outcome) {
         run.progress.mark_failure_uncertain(host, &step.context.sections);
-    } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
+    } else if run.mode.predicts_apply() && !outcome.changes.is_empty() {
         run.progress.record_change_in_blocks(host, &step.context.sections);
     }
-    let may_withdraw_notifications = run.live
+    let may_withdraw_notifications = run.mode.is_apply()
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
         && ctx.may_notify();
@@ -280,7 +281,7 @@ fn apply_outcome(
     let mut result = outcome.to_task_result(elapsed, None);
     // Under a reviewed plan, the changes have already been checked, so they need no fingerprints.
     let fingerprinter =
-        run.settings.sealer.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
+        run.options.fingerprinter.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
     result.seals = fingerprinter
         .map(|fingerprinter| fingerprinter.fingerprint_changes(&outcome.changes, outcome.hidden))
         .unwrap_or_default();
@@ -373,7 +374,7 @@ impl TaskContext<'_> {
     /// nothing or is not selected by `--target`.
     fn suppress_uncertain_changes(&self, mut outcome: TaskOutcome) -> TaskOutcome {
         // A temporary file is a change unless `changed_when` overrides that.
-        let is_transient = !self.run.live
+        let is_transient = !self.run.mode.is_apply()
             && modules::registry::traits(short_name(&self.task.action.module))
                 .returns_temporary_path;
         if outcome.status != Status::Unknown && !is_transient {
@@ -391,7 +392,7 @@ impl TaskContext<'_> {
 
     /// Notifies observers of the task's unreported actions, if the plan is going to be applied.
     fn emit_unreported_changes(&self, outcome: &TaskOutcome) {
-        if self.run.live || self.run.settings.sealer.is_none() {
+        if !self.run.mode.will_be_applied() {
             return;
         }
         for UnreportedChange { change, unknown, delegate } in outcome.redacted_unreported() {

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex};
 /// The content of a file as it is compared, and the text to show instead if it cannot be shown.
 pub(crate) type FileContent = (Value, Option<Arc<str>>);
 
-/// Makes a run offline (see `MoreSettings::offline`), and writes out what its tasks declare.
+/// Writes out what the tasks of an offline run declare.
 pub struct Collector {
     snapshot: Option<Snapshot>,
     state: Mutex<State>,

@@ -209,7 +209,7 @@ fn short_unit_name(name: &str) -> &str {
     name.strip_suffix(".service").unwrap_or(name)
 }
 
-/// Collects the results for a snapshot during a plan (see `MoreSettings::recorder`).
+/// Collects the results for a snapshot during a plan with `--record`.
 #[derive(Debug, Default)]
 pub struct SnapshotRecorder {
     results: Mutex<BTreeMap<String, Vec<(RecordedResult, Map)>>>,

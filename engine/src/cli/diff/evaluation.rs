@@ -61,8 +61,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     let summary = serde_json::to_string(&summarize(&session)).map_err(pipe_error)?;
     out.write_all(format!("{summary}\n").as_bytes()).map_err(pipe_error)?;
     let collector = Arc::new(Collector::new(Box::new(out), snapshot));
-    session.set_offline(collector.clone());
-    let run = session.new_plan_run(Arc::new(WarningPrinter::default()))?;
+    let run = session.new_offline_run(collector.clone(), Arc::new(WarningPrinter::default()))?;
     runtime()?.block_on(run.run_playbooks(&session.playbooks))?;
     if let Some(error) = run.unmatched_start_at_error() {
         return Err(vec![error]);

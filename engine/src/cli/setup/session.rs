@@ -7,7 +7,7 @@ use super::passwords::has_prompted;
 use super::playbooks::{
     default_playbook, exists_and_is_not_directory, missing_playbook_error, resolve_playbooks,
 };
-use super::settings::resolve_settings;
+use super::settings::resolve_run_options;
 use super::unsupported;
 use crate::cli::ansible::callbacks::{RunInfo, start_callbacks};
 use inventory::Inventory;
@@ -21,13 +21,13 @@ use playbook::{DuplicateKeyPolicy, Loader};
 use remote::{ContentStore, Remotes};
 use report::listeners::JobEventEmitter;
 use run::apply::{
-    CommandLine, DestroyScope, MoreSettings, PruneSettings, ReviewedPlan, Run, RunSetup, Settings,
-    TargetFilter, UndoScope,
+    CommandLine, DestroyScope, PruneSettings, ReviewedPlan, Run, TargetFilter, UndoScope,
 };
 use run::declarations::{Collector, SnapshotRecorder};
 use run::explain::Inspector;
 use run::graph::compile::Compiler;
 use run::graph::tags::Selection;
+use run::unstable::{Mode, RunOptions, RunParts, new_run};
 use run::vars::prediction::Prediction;
 use run::vars::{Fleet, Login, Options, parse_extra_vars};
 use std::path::{Path, PathBuf};
@@ -51,8 +51,7 @@ pub(crate) struct Session {
     /// The inventory sources.
     pub(crate) inventory_sources: Vec<String>,
     options: Options,
-    settings: Settings,
-    more_settings: MoreSettings,
+    run_options: RunOptions,
     playbook: PlaybookOptions,
     roles_path: Vec<PathBuf>,
     private_role_vars: Option<bool>,
@@ -108,12 +107,12 @@ impl Session {
             .iter()
             .for_each(|path| playbook::library::add_enclosing_collection(path));
         let mut session = Session::build(hosts, playbook, connection, diff, &config)?;
-        session.settings.project = Some(project.name);
+        session.run_options.project = Some(project.name);
         // The project's former names and this clone's identity let hosts match it to their existing
         // records.
-        session.more_settings.formerly = project.formerly;
-        session.more_settings.clone = project.clone;
-        session.more_settings.playbook = playbook.playbooks.first().cloned();
+        session.run_options.former_project_names = project.formerly;
+        session.run_options.clone_id = project.clone;
+        session.run_options.playbook = playbook.playbooks.first().cloned();
         Ok(session)
     }
 
@@ -146,7 +145,7 @@ impl Session {
         connection: &ConnectionOptions,
     ) -> Result<Session, Vec<Diagnostic>> {
         let mut session = Session::build(hosts, playbook, connection, true, &Config::read())?;
-        session.settings.project.clone_from(&playbook.project);
+        session.run_options.project.clone_from(&playbook.project);
         Ok(session)
     }
 
@@ -206,13 +205,13 @@ impl Session {
         if let Some(warning) = unsupported::unsupported_settings_warning(config) {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
-        let (settings, more_settings) = resolve_settings(hosts, connection, playbook, config)?;
+        let run_options = resolve_run_options(hosts, connection, playbook, config)?;
         let options = Options {
             check: false,
             diff: diff || config.flag("ANSIBLE_DIFF_ALWAYS", "diff", "always") == Some(true),
-            forks: settings.forks,
-            connection: settings.connection.clone(),
-            timeout: settings.timeout,
+            forks: run_options.forks,
+            connection: run_options.connection.clone(),
+            timeout: run_options.connect_timeout_seconds,
             verbosity: connection.verbose,
             tags: playbook.tags.clone(),
             skip_tags: playbook.skip_tags.clone(),
@@ -238,8 +237,7 @@ impl Session {
             inventory,
             inventory_sources,
             options,
-            settings,
-            more_settings,
+            run_options,
             playbook: playbook.clone(),
             roles_path: config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"),
             facts_modules: config.list("ANSIBLE_FACTS_MODULES", "defaults", "facts_modules"),
@@ -271,7 +269,7 @@ impl Session {
     /// Returns the hosts that a pattern and `--limit` select.
     pub(crate) fn selected_hosts(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
         let mut hosts = self.inventory.select(pattern)?;
-        if let Some(limit) = &self.settings.limit {
+        if let Some(limit) = &self.run_options.limit {
             let allowed = self.inventory.select(limit)?;
             hosts.retain(|host| allowed.contains(host));
         }
@@ -300,7 +298,7 @@ impl Session {
 
     /// Returns the inventory, and the pattern to which `--limit` or `--target` restricts runs.
     pub(crate) fn inventory_and_limit(&self) -> (&Inventory, Option<&str>) {
-        (&self.inventory, self.settings.limit.as_deref())
+        (&self.inventory, self.run_options.limit.as_deref())
     }
 
     /// Returns the inventory's group names.
@@ -324,28 +322,27 @@ impl Session {
 
     /// Disables prompts, for runs that only list hosts, tasks or tags.
     pub(crate) fn disable_prompts(&mut self) {
-        self.settings.prompts.ask = None;
-        self.settings.prompts.warns = false;
+        self.run_options.prompts.ask = None;
+        self.run_options.prompts.warns = false;
     }
 
-    /// Makes plans offline: they contact no host, and pass what tasks declare to `collector`.
-    pub(crate) fn set_offline(&mut self, collector: Arc<Collector>) {
-        self.more_settings.offline.collector = Some(collector);
+    /// Turns off what an offline run cannot use.
+    fn prepare_for_offline_run(&mut self) {
         self.options.cache = None;
         // Every task may notify its handlers here, although an apply fails only after a change.
-        self.settings.error_on_missing_handler = false;
+        self.run_options.error_on_missing_handler = false;
         self.disable_ledger();
         self.disable_prompts();
     }
 
     /// Makes plans record facts and the results of read-only tasks, and returns their recorder.
     pub(crate) fn enable_snapshot_recording(&mut self) -> Arc<SnapshotRecorder> {
-        self.more_settings.recorder.get_or_insert_default().clone()
+        self.run_options.snapshot_recorder.get_or_insert_default().clone()
     }
 
     /// Makes runs compute a keyed hash of each change, for saving a plan or applying a saved one.
     pub(crate) fn set_fingerprinter(&mut self, fingerprinter: Arc<Fingerprinter>) {
-        self.settings.sealer = Some(fingerprinter);
+        self.run_options.fingerprinter = Some(fingerprinter);
     }
 
     /// Sets whether runs remove resources that the project no longer declares.
@@ -356,14 +353,14 @@ impl Session {
         &mut self,
         prune: Option<PruneSettings>,
     ) -> Result<(), Vec<Diagnostic>> {
-        if prune.is_some() && !self.settings.whole {
+        if prune.is_some() && !self.run_options.is_whole_project {
             let error = Diagnostic::input("`--prune` needs a run of the whole project");
             let error = error.note("with a limit, tags or a start task, skipped resources would look as if they were no longer declared");
             return Err(vec![error.hint(
                 "leave out `--limit`, `--target`, `--tags`, `--skip-tags` and `--start-at-task`",
             )]);
         }
-        self.settings.prune = prune;
+        self.run_options.prune = prune;
         Ok(())
     }
 
@@ -371,44 +368,43 @@ impl Session {
     /// Packages are uninstalled only if `packages` is true.
     pub(crate) fn set_destroy(&mut self, destroy: Arc<DestroyScope>, packages: bool) {
         // With `--limit`, the whole project is still removed from each selected host.
-        self.settings.whole = destroy.is_whole_project();
-        self.settings.prune =
+        self.run_options.is_whole_project = destroy.is_whole_project();
+        self.run_options.prune =
             Some(PruneSettings { most: Some(usize::MAX), packages, reviewed: None });
-        self.more_settings.destroy = Some(destroy);
+        self.run_options.destroy = Some(destroy);
         self.disable_prompts();
     }
 
     /// Makes runs revert earlier runs instead of running tasks. The options of an apply that has used
     /// this session no longer apply.
     pub(crate) fn set_undo(&mut self, undo: Arc<UndoScope>) {
-        self.more_settings.undo.scope = Some(undo);
+        self.run_options.undo_scope = Some(undo);
         // An undo declares nothing, so the ledger must not conclude that all tasks are gone.
-        self.settings.whole = false;
-        (self.settings.prune, self.settings.start_at) = (None, None);
-        (self.more_settings.plan, self.more_settings.playbook) = (None, None);
-        // `aims` holds the `--target` filters.
-        self.settings.aims.clear();
+        self.run_options.is_whole_project = false;
+        (self.run_options.prune, self.run_options.start_at) = (None, None);
+        (self.run_options.saved_plan, self.run_options.playbook) = (None, None);
+        self.run_options.targets.clear();
         self.disable_prompts();
     }
 
     /// Limits runs to these hosts.
     pub(crate) fn limit_to(&mut self, hosts: &[String]) {
-        self.settings.limit = Some(hosts.join(","));
+        self.run_options.limit = Some(hosts.join(","));
     }
 
     /// Returns the project's name in the hosts' ledgers.
     pub(crate) fn project(&self) -> Option<&str> {
-        self.settings.project.as_deref()
+        self.run_options.project.as_deref()
     }
 
     /// Sets the project under which hosts record tasks in their ledgers; with `None` they record
     /// nothing.
     pub(crate) fn set_project(&mut self, project: Option<String>) {
-        self.settings.project = project;
+        self.run_options.project = project;
     }
 
     /// Limits runs to the hosts or resources named by these `--target` values, and stores the
-    /// parsed targets in `Settings::aims`.
+    /// parsed targets in the run options.
     ///
     /// # Errors
     /// Fails if a target matches no host.
@@ -422,24 +418,24 @@ impl Session {
             .collect::<language::diagnostic::Result<Vec<TargetFilter>>>()?;
         let hosts: indexmap::IndexSet<&str> =
             filters.iter().flat_map(|filter| &filter.hosts).map(String::as_str).collect();
-        self.settings.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
-        self.options.limit.clone_from(&self.settings.limit);
-        self.settings.whole = false;
-        self.settings.aims = filters;
+        self.run_options.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
+        self.options.limit.clone_from(&self.run_options.limit);
+        self.run_options.is_whole_project = false;
+        self.run_options.targets = filters;
         Ok(())
     }
 
     /// Makes the next run resume the project's last interrupted run.
     pub(crate) fn enable_resume(&mut self) {
-        self.settings.resumes = true;
+        self.run_options.resumes = true;
     }
 
     /// Makes the next run resume the run with this ID, whose controller has died, and wait at least
     /// `TAKEOVER_LOCK_TIMEOUT` for locked hosts.
     pub(crate) fn set_takeover(&mut self, run: &str) {
-        self.more_settings.takes_over = Some(run.to_owned());
+        self.run_options.taken_over_run = Some(run.to_owned());
         // The dead controller's workers may keep its hosts locked for a while.
-        self.settings.lock_timeout = self.settings.lock_timeout.max(TAKEOVER_LOCK_TIMEOUT);
+        self.run_options.lock_timeout = self.run_options.lock_timeout.max(TAKEOVER_LOCK_TIMEOUT);
     }
 
     /// Records this process's command line and working directory, so that another controller can
@@ -449,7 +445,7 @@ impl Session {
         let arguments =
             std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
         let directory = std::env::current_dir().ok();
-        self.more_settings.command = directory.zip(arguments).map(|(directory, arguments)| {
+        self.run_options.command_line = directory.zip(arguments).map(|(directory, arguments)| {
             CommandLine { folder: directory, arguments, is_whole: !has_prompted() }
         });
     }
@@ -465,32 +461,32 @@ impl Session {
 
     /// Sets the saved plan that runs apply, so that hosts can record it as used.
     pub(crate) fn set_saved_plan(&mut self, plan: ReviewedPlan) {
-        self.more_settings.plan = Some(plan);
+        self.run_options.saved_plan = Some(plan);
     }
 
     /// Sets how many seconds a run waits for a host that another run has locked.
     pub(crate) fn set_lock_timeout(&mut self, seconds: u64) {
-        self.settings.lock_timeout = std::time::Duration::from_secs(seconds);
+        self.run_options.lock_timeout = std::time::Duration::from_secs(seconds);
     }
 
     /// For one-off runs: stops hosts from updating their ledgers and from persisting pending
-    /// handlers (`remembers`).
+    /// handlers.
     pub(crate) fn disable_ledger(&mut self) {
-        self.settings.remembers = false;
-        self.settings.project = None;
+        self.run_options.records_pending_handlers = false;
+        self.run_options.project = None;
     }
 
     /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode does not simulate
-    /// the changes of earlier tasks (`forgetful`), and prompted values are not redacted (`covers`).
+    /// the changes of earlier tasks, and prompted values are not redacted (`covers`).
     /// Hosts keep no ledger unless `keeps_ledger` is true.
     pub(crate) fn use_ansible_behaviour(&mut self, keeps_ledger: bool) {
-        self.settings.lockstep = true;
-        self.settings.forgetful = true;
+        self.run_options.has_task_barriers = true;
+        self.run_options.uses_ansible_behaviour = true;
         if !keeps_ledger {
             self.disable_ledger();
         }
         // In Ansible, a prompted value is an ordinary variable.
-        self.settings.prompts.covers = false;
+        self.run_options.prompts.covers = false;
     }
 
     /// Includes the tasks tagged `never`, unless the user has selected tags.
@@ -502,7 +498,7 @@ impl Session {
 
     /// Enables a confirmation prompt before each task.
     pub(crate) fn enable_step_prompts(&mut self) {
-        self.more_settings.steps = Some(Arc::default());
+        self.run_options.step_confirmation = Some(Arc::default());
     }
 
     /// Returns the observer for the callbacks and notifications that run alongside an apply's own
@@ -525,7 +521,8 @@ impl Session {
         is_apply: bool,
         observer: Arc<dyn Observer>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        self.create_run(is_apply, None, observer)
+        let mode = if is_apply { Mode::Apply } else { Mode::Check { will_be_applied: false } };
+        self.create_run(mode, None, observer)
     }
 
     /// Creates a plan that predicts an apply, without starting it.
@@ -533,7 +530,19 @@ impl Session {
         &self,
         observer: Arc<dyn Observer>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        self.create_run(false, Some(Prediction::default()), observer)
+        let mode = Mode::Plan { will_be_applied: self.run_options.fingerprinter.is_some() };
+        self.create_run(mode, Some(Prediction::default()), observer)
+    }
+
+    /// Creates a plan that contacts no host, and passes what tasks declare to `collector`.
+    pub(crate) fn new_offline_run(
+        &mut self,
+        collector: Arc<Collector>,
+        observer: Arc<dyn Observer>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        self.prepare_for_offline_run();
+        let mode = Mode::Offline { collector, inspector: None };
+        self.create_run(mode, Some(Prediction::default()), observer)
     }
 
     /// Creates an offline plan that executes nothing and reports only to `inspector`. `limit`
@@ -543,16 +552,15 @@ impl Session {
         inspector: Arc<Inspector>,
         limit: Option<String>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let original_settings = (self.settings.clone(), self.more_settings.clone());
+        let original_limit = self.run_options.limit.clone();
         if limit.is_some() {
-            self.settings.limit = limit;
+            self.run_options.limit = limit;
         }
-        self.more_settings.offline.collector =
-            Some(Arc::new(run::declarations::Collector::new(Box::new(std::io::sink()), None)));
-        self.more_settings.offline.inspector = Some(inspector);
+        let collector = Arc::new(Collector::new(Box::new(std::io::sink()), None));
+        let mode = Mode::Offline { collector, inspector: Some(inspector) };
         let no_observers = Arc::new(plan::event::Observers(Vec::new()));
-        let run = self.create_run(false, Some(Prediction::without_execution()), no_observers);
-        (self.settings, self.more_settings) = original_settings;
+        let run = self.create_run(mode, Some(Prediction::without_execution()), no_observers);
+        self.run_options.limit = original_limit;
         run
     }
 
@@ -562,15 +570,16 @@ impl Session {
         collector: Arc<Collector>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mut session = self.clone();
-        session.set_offline(collector);
-        (session.settings.resumes, session.settings.prune) = (false, None);
-        session.more_settings.takes_over = None;
+        session.prepare_for_offline_run();
+        (session.run_options.resumes, session.run_options.prune) = (false, None);
+        session.run_options.taken_over_run = None;
         // The apply must not reuse the default answers to prompts.
-        session.settings.prompts = run::apply::Prompts::new(None);
+        session.run_options.prompts = run::apply::Prompts::new(None);
         session.disable_prompts();
         session.remotes = Remotes::new(Arc::new(ContentStore::default()));
         let no_observers = Arc::new(plan::event::Observers(Vec::new()));
-        session.create_run(false, Some(Prediction::without_execution()), no_observers)
+        let mode = Mode::Offline { collector, inspector: None };
+        session.create_run(mode, Some(Prediction::without_execution()), no_observers)
     }
 
     /// Returns true if runs start with the facts that earlier runs have cached.
@@ -604,11 +613,10 @@ impl Session {
         self.inline_playbook.is_some()
     }
 
-    /// Creates a run without starting it: an apply if `live`, a plan if there is a `prediction`,
-    /// and otherwise a run in check mode.
+    /// Creates a run without starting it. A plan or an offline run needs a `prediction`.
     fn create_run(
         &self,
-        live: bool,
+        mode: Mode,
         prediction: Option<Prediction>,
         observer: Arc<dyn Observer>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
@@ -616,7 +624,7 @@ impl Session {
         for option in &self.playbook.extra_vars {
             extra.extend(parse_extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
         }
-        let options = Options { check: !live && prediction.is_none(), ..self.options.clone() };
+        let options = Options { check: matches!(mode, Mode::Check { .. }), ..self.options.clone() };
         let selection =
             Selection { only: self.playbook.tags.clone(), skip: self.playbook.skip_tags.clone() };
         let loader = Arc::new(
@@ -635,24 +643,25 @@ impl Session {
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
         fleet.prediction = prediction;
-        fleet.caches_templates = !self.more_settings.lockstep;
-        fleet.login =
-            Login { user: self.settings.user.clone(), key_file: self.settings.key_file.clone() };
+        fleet.caches_templates = !self.run_options.disables_optimizations;
+        fleet.login = Login {
+            user: self.run_options.user.clone(),
+            key_file: self.run_options.key_file.clone(),
+        };
         if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings")
             == Some(true)
         {
             fleet.enable_vars_deprecation_warning();
         }
-        let setup = RunSetup {
+        Ok(new_run(RunParts {
             fleet: Arc::new(fleet),
             compiler,
             remotes: self.remotes.clone(),
             observer,
-            live,
-            settings: self.settings.clone(),
+            mode,
+            options: self.run_options.clone(),
             inventory_sources: self.inventory_sources.clone(),
-        };
-        Ok(Run::with_more_settings(setup, self.more_settings.clone()))
+        }))
     }
 }
 

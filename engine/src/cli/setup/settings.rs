@@ -6,23 +6,24 @@ use super::passwords::{Passwords, read_answer};
 use super::session::DEFAULT_LOCK_TIMEOUT_SECONDS;
 use host::ledger::undo::UndoLimits;
 use language::diagnostic::Diagnostic;
-use run::apply::{MoreSettings, Prompts, Settings};
+use run::apply::Prompts;
+use run::unstable::RunOptions;
 use std::io::IsTerminal;
 
 /// The default number of hosts to work on in parallel.
 const DEFAULT_FORKS: usize = 50;
 
-/// Resolves the settings of a run from the command line, the environment and `ansible.cfg`, in that
+/// Resolves the options of a run from the command line, the environment and `ansible.cfg`, in that
 /// order of precedence. May prompt for passwords.
 ///
 /// # Errors
 /// Fails if a password cannot be read or the SSH arguments cannot be parsed.
-pub(super) fn resolve_settings(
+pub(super) fn resolve_run_options(
     hosts: &InventoryOptions,
     connection: &ConnectionOptions,
     playbook_options: &PlaybookOptions,
     config: &Config,
-) -> Result<(Settings, MoreSettings), Vec<Diagnostic>> {
+) -> Result<RunOptions, Vec<Diagnostic>> {
     let number = |variable: &str, key: &str| {
         config.text(variable, "defaults", key).and_then(|t| t.parse::<u64>().ok())
     };
@@ -47,22 +48,7 @@ pub(super) fn resolve_settings(
             .iter()
             .flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
     );
-    let mut more_settings = MoreSettings::default();
-    more_settings.become_exe = escalation("ANSIBLE_BECOME_EXE", "become_exe");
-    more_settings.become_flags = escalation("ANSIBLE_BECOME_FLAGS", "become_flags");
-    more_settings.ssh_program = ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable");
-    more_settings.shell = config.text("ANSIBLE_EXECUTABLE", "defaults", "executable");
-    more_settings.python =
-        config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python");
-    more_settings.invocation =
-        config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation") == Some(true);
-    more_settings.task_timeout = number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
-        .filter(|seconds| *seconds > 0)
-        .map(std::time::Duration::from_secs);
-    more_settings.lockstep =
-        connection.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true);
-    more_settings.undo.limits = undo_limits(config)?;
-    let settings = Settings {
+    Ok(RunOptions {
         connection: connection.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")
         }),
@@ -82,7 +68,10 @@ pub(super) fn resolve_settings(
         host_key_checking: config
             .flag("ANSIBLE_HOST_KEY_CHECKING", "defaults", "host_key_checking")
             .unwrap_or(true),
-        timeout: connection.timeout.or_else(|| number("ANSIBLE_TIMEOUT", "timeout")).unwrap_or(10),
+        connect_timeout_seconds: connection
+            .timeout
+            .or_else(|| number("ANSIBLE_TIMEOUT", "timeout"))
+            .unwrap_or(10),
         becomes: connection.becomes
             || config.flag("ANSIBLE_BECOME", "privilege_escalation", "become").unwrap_or(false),
         become_method: connection
@@ -104,7 +93,7 @@ pub(super) fn resolve_settings(
         error_on_missing_handler: config
             .flag("ANSIBLE_ERROR_ON_MISSING_HANDLER", "defaults", "error_on_missing_handler")
             .unwrap_or(true),
-        poll: config
+        poll_seconds: config
             .text("ANSIBLE_POLL_INTERVAL", "defaults", "poll_interval")
             .and_then(|t| t.parse().ok()),
         start_at: playbook_options.start_at_task.clone(),
@@ -113,22 +102,47 @@ pub(super) fn resolve_settings(
             .flag("ANSIBLE_ANY_ERRORS_FATAL", "defaults", "any_errors_fatal")
             .unwrap_or(false),
         limit: hosts.limit.clone(),
-        lockstep: false,
-        forgetful: false,
-        remembers: true,
+        has_task_barriers: false,
+        uses_ansible_behaviour: false,
+        records_pending_handlers: true,
         project: None,
-        aims: Vec::new(),
+        targets: Vec::new(),
         prune: None,
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(DEFAULT_LOCK_TIMEOUT_SECONDS),
-        whole: hosts.limit.is_none()
+        is_whole_project: hosts.limit.is_none()
             && playbook_options.tags.is_empty()
             && playbook_options.skip_tags.is_empty()
             && playbook_options.start_at_task.is_none(),
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
-        sealer: None,
-    };
-    Ok((settings, more_settings))
+        fingerprinter: None,
+        become_exe: escalation("ANSIBLE_BECOME_EXE", "become_exe"),
+        become_flags: escalation("ANSIBLE_BECOME_FLAGS", "become_flags"),
+        ssh_program: ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable"),
+        shell: config.text("ANSIBLE_EXECUTABLE", "defaults", "executable"),
+        python: config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python"),
+        injects_invocation: config.flag(
+            "ANSIBLE_INJECT_INVOCATION",
+            "defaults",
+            "inject_invocation",
+        ) == Some(true),
+        task_timeout: number("ANSIBLE_TASK_TIMEOUT", "task_timeout")
+            .filter(|seconds| *seconds > 0)
+            .map(std::time::Duration::from_secs),
+        disables_optimizations: connection.lockstep
+            || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true),
+        undo_limits: undo_limits(config)?,
+        former_project_names: Vec::new(),
+        step_confirmation: None,
+        clone_id: None,
+        playbook: None,
+        saved_plan: None,
+        command_line: None,
+        taken_over_run: None,
+        destroy: None,
+        undo_scope: None,
+        snapshot_recorder: None,
+    })
 }
 
 /// Reads how much undo data hosts keep.

@@ -52,7 +52,7 @@ pub(crate) async fn fetch(
             )));
         }
     }
-    if ctx.run.live && !applies_all_changes(ctx, scope)? {
+    if ctx.run.mode.is_apply() && !applies_all_changes(ctx, scope)? {
         let mut returns = Map::default();
         returns.insert("msg".into(), "check mode not (yet) supported for this module".into());
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });

@@ -63,7 +63,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         "reset_connection" => {
             let target = resolve_target(ctx, scope)?;
             // A plan needs no new login, and reconnecting would discard the agent's overlay.
-            if ctx.run.live {
+            if ctx.run.mode.is_apply() {
                 ctx.run.remotes.reset(&target.connection).await;
             }
             "reset connection".to_string()

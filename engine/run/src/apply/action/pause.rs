@@ -25,7 +25,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
     let seconds = number("minutes").map(|m| m * 60.0).or_else(|| number("seconds"));
     let prompt = args.get("prompt").map(|p| p.redacted().to_string());
     let mut returns = Map::default();
-    if !ctx.run.live {
+    if !ctx.run.mode.is_apply() {
         return Ok(ActionResult::ok(returns));
     }
     let started = std::time::Instant::now();

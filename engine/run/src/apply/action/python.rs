@@ -253,7 +253,7 @@ impl PluginState {
         if let Some(reason) = self.unknown_reason {
             let changes = if self.changes.is_empty() { generic_changes() } else { self.changes };
             let action_result = ActionResult { changes, ..ActionResult::unknown(reason) };
-            return Ok(if ctx.run.live && !applies_all_changes(ctx, scope)? {
+            return Ok(if ctx.run.mode.is_apply() && !applies_all_changes(ctx, scope)? {
                 without_unknown_values(action_result)
             } else {
                 action_result

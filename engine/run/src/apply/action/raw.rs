@@ -116,7 +116,7 @@ pub(crate) async fn wait_for_connection(
     let number = |name: &str, default: f64| {
         args.get(name).and_then(|v| f64::from_value(v).ok()).unwrap_or(default).max(0.0)
     };
-    if !ctx.run.live {
+    if !ctx.run.mode.is_apply() {
         return Ok(ActionResult::ok(Map::default()));
     }
     let (started, timeout) =

@@ -61,7 +61,7 @@ pub(super) fn record_result(
     let is_observed = matches!(result.status, Status::Ok | Status::Failed)
         && !result.is_task_error
         && result.returns.get("rc").is_none_or(|code| code.first_unknown().is_none());
-    if let Some(recorder) = ctx.run.more_settings.recorder.as_ref().filter(|_| is_observed) {
+    if let Some(recorder) = ctx.run.options.snapshot_recorder.as_ref().filter(|_| is_observed) {
         let failed = result.status == Status::Failed;
         recorder.record(ctx.host, key, &ctx.task_info, failed, asks_for_version, &result.returns);
     }
@@ -74,7 +74,7 @@ pub(super) fn record_unit_alias(
     module: &str,
     result: &ActionResult,
 ) {
-    let Some(recorder) = ctx.run.more_settings.recorder.as_ref() else { return };
+    let Some(recorder) = ctx.run.options.snapshot_recorder.as_ref() else { return };
     if scope.hidden || !modules::registry::traits(module).manages_service {
         return;
     }

@@ -98,7 +98,7 @@ pub(crate) async fn synchronize(
     let mut result = run_module_on(ctx, scope, &rsync_target, "synchronize", args).await?;
     // A push changes the task's own host.
     result.delegate.take_if(|_| is_push);
-    if let Some(dest) = dest.filter(|_| ctx.run.fleet.prediction.is_some()) {
+    if let Some(dest) = dest.filter(|_| ctx.run.mode.predicts_apply()) {
         let receiver = if is_push {
             Target { connection: remote_connection, user: remote_user, delegate: None }
         } else {

@@ -59,7 +59,7 @@ impl TaskContext<'_> {
         if !request.notified_handlers.is_empty()
             && let Some(key) = self.notifier_key()
         {
-            let (task, project) = (self.task_info.name.clone(), self.run.settings.project.clone());
+            let (task, project) = (self.task_info.name.clone(), self.run.options.project.clone());
             request.notifier = Some(Notifier { key: key.to_string(), task, project });
         }
     }
@@ -77,8 +77,10 @@ impl TaskContext<'_> {
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-        // `remembers` is true if hosts store their pending handlers between runs.
-        if !self.run.live || !self.run.settings.remembers || changes_nothing {
+        if !self.run.mode.is_apply()
+            || !self.run.options.records_pending_handlers
+            || changes_nothing
+        {
             return Vec::new();
         }
         // A name that is still unknown is added after the task has run. If the run is interrupted

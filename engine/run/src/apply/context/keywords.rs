@@ -53,7 +53,7 @@ impl TaskContext<'_> {
     /// Evaluates `no_log` for one loop item. If it cannot be evaluated, the result is hidden.
     pub(crate) fn evaluate_no_log(&self, scope: &HostScope) -> bool {
         match self.effective_keyword("no_log", scope) {
-            Ok(None) => self.run.settings.no_log,
+            Ok(None) => self.run.options.no_log,
             Ok(Some((value, _))) => bool::from_value(&value).unwrap_or(true),
             Err(error) => {
                 // Do not warn about a speculative evaluation, which will be repeated, or about a
@@ -85,7 +85,7 @@ impl TaskContext<'_> {
     pub(crate) fn loop_no_log(&self) -> bool {
         self.effective_keyword("no_log", &self.scope).is_ok_and(|rendered| match rendered {
             Some((value, _)) => bool::from_value(&value).unwrap_or(true),
-            None => self.run.settings.no_log,
+            None => self.run.options.no_log,
         })
     }
 
@@ -163,7 +163,7 @@ impl TaskContext<'_> {
     /// The task's `timeout`.
     pub(crate) fn timeout(&self, scope: &HostScope) -> Result<Option<Duration>> {
         let Some((value, node)) = self.effective_keyword("timeout", scope)? else {
-            return Ok(self.run.more_settings.task_timeout);
+            return Ok(self.run.options.task_timeout);
         };
         let seconds = i64::from_value(&value);
         let seconds = seconds.map_err(|reason| {

@@ -81,7 +81,7 @@ fn build_task_info(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
         checks: step
             .context
             .innermost_keyword("check_mode")
-            .map_or(!run.live, |node| run.is_known_true(node, &scope.template_scope())),
+            .map_or(!run.mode.is_apply(), |node| run.is_known_true(node, &scope.template_scope())),
         register: task.register.clone(),
         task: is_loggable(run, step).then(|| task.clone()),
     })
@@ -91,6 +91,6 @@ fn build_task_info(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
 fn is_loggable(run: &Run, step: &Step) -> bool {
     match step.context.innermost_keyword("no_log") {
         Some(node) => matches!(node.data(), language::yaml::Data::Bool(false)),
-        None => !run.settings.no_log,
+        None => !run.options.no_log,
     }
 }

@@ -22,9 +22,7 @@ const BLOCKING_KEYWORDS: [&str; 5] =
 /// step must have no side effects before its request reaches the host, so that it can be prepared
 /// again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
-    run.more_settings.offline.collector.is_none()
-        && !observer_may_enforce_plan(run)
-        && allows_pipelining(run, step)
+    !run.mode.is_offline() && !observer_may_enforce_plan(run) && allows_pipelining(run, step)
 }
 
 /// Returns true if the agent's response lists everything that the step changes, and the agent can
@@ -37,9 +35,9 @@ pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
 /// it starts, or only before its result takes effect. `previous` is the preceding step, or `None`
 /// if all hosts synchronize between the two.
 pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> TurnRule {
-    if run.more_settings.lockstep {
+    if run.options.disables_optimizations {
         TurnRule::StartInTurn
-    } else if !run.live {
+    } else if !run.mode.is_apply() {
         if step.task().is_some_and(|task| is_independent_in_plan(task)) {
             TurnRule::Unobservable
         } else {
@@ -75,9 +73,11 @@ fn is_independent_in_plan(task: &Task) -> bool {
 
 /// Returns true if a caller of the library may be enforcing a saved plan from its own observer,
 /// which must see each task's result before the next task begins. Such a run has a fingerprint key
-/// (`sealer`) but no reviewed plan.
+/// but no reviewed plan.
 fn observer_may_enforce_plan(run: &Run) -> bool {
-    run.live && run.settings.sealer.is_some() && run.rules.reviewed_plan.get().is_none()
+    run.mode.is_apply()
+        && run.options.fingerprinter.is_some()
+        && run.rules.reviewed_plan.get().is_none()
 }
 
 /// Returns true if neither the step nor the run's options require each step to finish before the
@@ -88,21 +88,21 @@ fn allows_pipelining(run: &Run, step: &Step) -> bool {
     let may_repeat_role =
         std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref())
             .any(|role| role.once);
-    // `--resume` and `--target` (`aims`) select individual tasks.
-    let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
+    // `--resume` and `--target` select individual tasks.
+    let selects_tasks = run.resumed_run().is_some() || !run.options.targets.is_empty();
     let is_verbose_or_stepping =
-        run.fleet.options.verbosity > 2 || run.more_settings.steps.is_some();
+        run.fleet.options.verbosity > 2 || run.options.step_confirmation.is_some();
     let has_blocking_keyword = || {
         BLOCKING_KEYWORDS.iter().any(|keyword| step.context.innermost_keyword(keyword).is_some())
     };
-    let is_allowed = !run.more_settings.lockstep
+    let is_allowed = !run.options.disables_optimizations
         && !may_repeat_role
         && !selects_tasks
         && !is_verbose_or_stepping;
     is_allowed
-        && *step
-            .plain
-            .get_or_init(|| !has_blocking_keyword() && can_prepare_twice(step, task, run.live))
+        && *step.plain.get_or_init(|| {
+            !has_blocking_keyword() && can_prepare_twice(step, task, run.mode.is_apply())
+        })
 }
 
 /// Returns true if it is safe to prepare the task twice.

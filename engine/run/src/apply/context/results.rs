@@ -13,8 +13,8 @@ impl TaskContext<'_> {
     /// Returns the value to register under `name`: secret if the result is hidden, and with its
     /// unknown entries labelled by that name.
     pub(crate) fn value_to_register(&self, outcome: &TaskOutcome, name: &str) -> Value {
-        // An apply has unknown values only if `--target` (`aims`) skips some tasks.
-        let is_fully_known = self.run.live && self.run.settings.aims.is_empty();
+        // An apply has unknown values only if `--target` skips some tasks.
+        let is_fully_known = self.run.mode.is_apply() && self.run.options.targets.is_empty();
         let value = if is_fully_known {
             outcome.value.clone()
         } else {
@@ -107,7 +107,7 @@ impl TaskContext<'_> {
                     .push((name.clone(), if outcome.hidden { value.into_secret() } else { value })),
                 Err(error)
                     if error.kind == Kind::Unknown
-                        || !self.run.live && outcome.status == Status::Unknown =>
+                        || !self.run.mode.is_apply() && outcome.status == Status::Unknown =>
                 {
                     registered.push((name.clone(), Value::unknown(name)));
                 }

@@ -65,7 +65,7 @@ impl TaskContext<'_> {
     /// Turns the unknown outcome of a task selected by `--target` into a failure during apply: it
     /// depends on tasks that the run leaves out.
     pub(crate) fn fail_if_target_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
-        let must_fail = self.run.live
+        let must_fail = self.run.mode.is_apply()
             && outcome.status == Status::Unknown
             && self.targeted_resources().is_some()
             && !self.matches_no_target(&outcome.changes);

@@ -38,7 +38,7 @@ impl Run {
                     let is_project_task = |task: &&protocol::ledger::Task| {
                         task.host == host
                             && task.dropped.is_none()
-                            && self.settings.project.as_ref() == Some(&task.project)
+                            && self.options.project.as_ref() == Some(&task.project)
                     };
                     // Process the newest task first, so that its dependencies still exist.
                     for task in stored.ledger.tasks.iter().filter(is_project_task).rev() {

@@ -10,10 +10,10 @@ use super::recorded_task_info;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::options::PruneSettings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::rules::missing_plan_error;
-use crate::apply::run::settings::PruneSettings;
 use crate::apply::task::statistics;
 use crate::rules::PROTECT;
 use futures::future::BoxFuture;
@@ -64,7 +64,7 @@ impl Run {
     /// plays. Does nothing on a host where the run was incomplete.
     pub fn prune(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let Some(options) = &self.settings.prune else { return };
+            let Some(options) = &self.options.prune else { return };
             let warnings = GroupedWarnings::default();
             let hosts: Vec<String> =
                 language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
@@ -295,7 +295,7 @@ impl HostPruner<'_> {
     ) -> Result<Completion> {
         let (run, (connection, user)) = (self.run, &ledger.login);
         let owner = TaskOwner {
-            project: run.settings.project.clone().unwrap_or_default(),
+            project: run.options.project.clone().unwrap_or_default(),
             host: self.host.to_owned(),
         };
         let query = Query::Remove {
@@ -390,8 +390,8 @@ impl HostPruner<'_> {
     fn report(&self, name: Arc<TaskInfo>, mut result: TaskResult) {
         result.seals = self
             .run
-            .settings
-            .sealer
+            .options
+            .fingerprinter
             .as_ref()
             .map(|sealer| sealer.fingerprint_changes(&result.changes, false))
             .unwrap_or_default();

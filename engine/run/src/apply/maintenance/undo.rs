@@ -68,7 +68,7 @@ impl Run {
     /// Reads the hosts' undo data, selects the runs to revert, and reverts them on all hosts
     /// concurrently.
     async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        let Some(undo) = self.more_settings.undo.scope.as_deref() else { return Ok(()) };
+        let Some(undo) = self.options.undo_scope.as_deref() else { return Ok(()) };
         for playbook in playbooks {
             let directory = playbook.parent().unwrap_or(Path::new(""));
             self.fleet.enter_playbook_dir(directory, self.templates.vault())?;
@@ -80,7 +80,7 @@ impl Run {
             }
         }
         // Plays may target the controller although the inventory does not list it.
-        let has_implicit_host = self.settings.limit.is_none()
+        let has_implicit_host = self.options.limit.is_none()
             && !read(&self.fleet.inventory).hosts.contains_key(IMPLICIT_HOST)
             && undo.hosts.iter().all(|host| host != IMPLICIT_HOST);
         let implicit_host = has_implicit_host.then_some(IMPLICIT_HOST);
@@ -100,8 +100,11 @@ impl Run {
         histories.retain(|history| history.is_affected_by(&runs));
         let affected: Vec<String> = histories.iter().map(|history| history.host.clone()).collect();
         self.require_plan_for(&affected)?;
-        if let Some(plan) =
-            self.more_settings.plan.as_ref().filter(|_| self.live && !self.settings.resumes)
+        if let Some(plan) = self
+            .options
+            .saved_plan
+            .as_ref()
+            .filter(|_| self.mode.is_apply() && !self.options.resumes)
         {
             self.mark_plan_applied(plan, &affected.iter().cloned().collect()).await?;
         }
@@ -110,7 +113,7 @@ impl Run {
             play: "undo".into(),
             hosts: affected.into_iter().chain(unread_hosts).collect(),
             free: false,
-            checks: !self.live,
+            checks: !self.mode.is_apply(),
             wave: None,
         });
         for (host, error) in &read_errors {
@@ -228,7 +231,7 @@ impl<'a> HostUndo<'a> {
             self.undo.access_warnings.add(&history.host, text);
         }
         result.elapsed = started_at.elapsed();
-        if let Some(sealer) = &run.settings.sealer {
+        if let Some(sealer) = &run.options.fingerprinter {
             result.seals = sealer.fingerprint_changes(&result.changes, false);
         }
         statistics::count_result(run, &history.host, &task.module, &result);
@@ -238,7 +241,7 @@ impl<'a> HostUndo<'a> {
     /// Sends one undo step to a user's agent, subject to the reviewed plan, if any.
     async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Completion> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
-        let project = run.settings.project.clone().unwrap_or_default();
+        let project = run.options.project.clone().unwrap_or_default();
         let owner = TaskOwner { project, host: host.clone() };
         let query = StepRequest::new(owner, self.run_ids.to_vec(), step, self.protection.clone());
         let mut request = run.ledger_request(&Query::Undo(query), Permission::Any);

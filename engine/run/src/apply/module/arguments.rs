@@ -82,7 +82,9 @@ pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let mut args = defaults::complete_arguments(ctx, scope, module, without_omitted(args))?;
     // In a plan, the validation program may not be installed yet. The content can be planned
     // without it.
-    if !run.live && args.get("validate").is_some_and(|line| line.first_unknown().is_some()) {
+    if !run.mode.is_apply()
+        && args.get("validate").is_some_and(|line| line.first_unknown().is_some())
+    {
         args.shift_remove("validate");
     }
     Ok(args)

@@ -35,7 +35,7 @@ pub(crate) fn async_settings(
     }
     let poll = ctx
         .numeric_keyword(ctx.task.poll.as_ref(), "poll", scope)?
-        .unwrap_or(ctx.run.settings.poll.unwrap_or(DEFAULT_POLL_SECONDS));
+        .unwrap_or(ctx.run.options.poll_seconds.unwrap_or(DEFAULT_POLL_SECONDS));
     Ok(Some((seconds.ceil() as u64, poll.max(0.0))))
 }
 

@@ -15,9 +15,10 @@ pub(crate) const NOT_IN_CHECK_MODE: &str =
 
 /// Returns true if the task runs in Ansible's check mode, where results must contain no unknown
 /// values: it does not change its host, and the run is an apply, or a plan that does not simulate
-/// the effects of earlier tasks (`forgetful`).
+/// the effects of earlier tasks.
 pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    Ok((ctx.run.live || ctx.run.settings.forgetful) && !applies_all_changes(ctx, scope)?)
+    Ok((ctx.run.mode.is_apply() || ctx.run.options.uses_ansible_behaviour)
+        && !applies_all_changes(ctx, scope)?)
 }
 
 /// Fills the unknown return values of a command that was not run, as if it had exited with 0 and
@@ -58,7 +59,7 @@ pub(crate) fn applies_all_changes(ctx: &TaskContext<'_>, scope: &HostScope) -> R
 /// Returns true if this task may change its host: `check_mode` overrides the mode of the run.
 pub(crate) fn may_change_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     let Some((value, node)) = ctx.effective_keyword("check_mode", scope)? else {
-        return Ok(ctx.run.live);
+        return Ok(ctx.run.mode.is_apply());
     };
     let type_error =
         |reason| Box::new(Diagnostic::input(format!("`check_mode` {reason}")).at(node.place()));

@@ -82,7 +82,10 @@ pub(crate) async fn run(
     call.insert("_kind".into(), style.into());
     call.insert("_aware".into(), Value::Bool(supports_check_mode));
     // With `ansible-playbook` options, a module without check mode support is reported as skipped.
-    call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
+    call.insert(
+        "_plans".into(),
+        Value::Bool(!ctx.run.mode.is_apply() && !ctx.run.options.has_task_barriers),
+    );
     let playbook = ctx.batch.instance.dir.join("site.yml");
     let core = (style == "packed").then(|| CoreLibrary::of_playbook(&playbook));
     if let Some(core) = &core {
@@ -91,7 +94,7 @@ pub(crate) async fn run(
         let library_archive = ctx.run.python_libraries.pack_for_upload(
             &module,
             contents,
-            !ctx.run.more_settings.lockstep,
+            !ctx.run.options.disables_optimizations,
         );
         let library_archive = library_archive.map_err(|e| {
             Diagnostic::new(Kind::System, "cannot pack Ansible's Python library")
@@ -104,11 +107,11 @@ pub(crate) async fn run(
     }
     call.insert("_blob".into(), contents.store(source).into());
     let python = string_variable(ctx, scope, "ansible_python_interpreter")?
-        .or_else(|| ctx.run.more_settings.python.clone());
+        .or_else(|| ctx.run.options.python.clone());
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
-    let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call_as_change(&call));
+    let planned_call = ctx.run.mode.predicts_apply().then(|| self::call_as_change(&call));
     let mut result = run_module(ctx, scope, "foreign", call).await?;
     register_secrets(ctx, &mut result);
     if let Some(planned_call) = planned_call {

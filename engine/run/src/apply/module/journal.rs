@@ -26,7 +26,7 @@ pub(crate) fn build_step(
 ) -> Result<Option<Box<JournalStep>>> {
     let (steps, resumed) = (&ctx.run.records.journal, ctx.run.records.journal.resumed_run_id.get());
     let Some(project) =
-        ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some())
+        ctx.run.options.project.clone().filter(|_| ctx.run.mode.is_apply() || resumed.is_some())
     else {
         return Ok(None);
     };
@@ -140,7 +140,7 @@ pub(crate) fn ledger_record(
     args: &Map,
     is_secret: bool,
 ) -> Option<TaskMetadata> {
-    let project = ctx.run.settings.project.clone().filter(|_| !ctx.task_info.handler)?;
+    let project = ctx.run.options.project.clone().filter(|_| !ctx.task_info.handler)?;
     let secret = is_secret || args.values().any(Value::has_secret);
     let identity = task_digest(module, args);
     Some(TaskMetadata {

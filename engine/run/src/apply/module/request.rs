@@ -53,7 +53,7 @@ pub(crate) async fn send_request(
     let step = journal::build_step(ctx, scope, module, &args)?;
     args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let executes_in_plan =
-        ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change_host(ctx, scope)?;
+        ctx.run.mode.predicts_apply() && target.user.is_some() && may_change_host(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
     match (send_with_journal_step(ctx, scope, target, module, args, step).await, args_to_simulate) {
         // An earlier task may create the user. Check mode would fail here, so the task is only
@@ -94,7 +94,7 @@ pub(crate) async fn send_with_journal_step(
     let (mut environment, environment_secrets) = render_environment(ctx, scope)?;
     // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
     // would miss the changes of earlier tasks.
-    let is_simulated = ctx.run.fleet.prediction.is_some()
+    let is_simulated = ctx.run.mode.predicts_apply()
         && (traits.returns_temporary_path || only_reads_own_host(module));
     let live = may_change_host(ctx, scope)?
         && !(traits.runs_external_module && selected_resources.is_some())
@@ -104,10 +104,10 @@ pub(crate) async fn send_with_journal_step(
     }
     // Even a plan must record declarations, in order to find orphans and conflicts with other
     // projects.
-    let should_record = if ctx.run.live {
+    let should_record = if ctx.run.mode.is_apply() {
         live
     } else {
-        !ctx.run.settings.forgetful
+        !ctx.run.options.uses_ansible_behaviour
             && ctx.bool_keyword("check_mode").is_ok_and(|check_mode| !check_mode)
     };
     let record = if should_record {
@@ -141,16 +141,16 @@ pub(crate) async fn send_with_journal_step(
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let arguments_text = if ctx.run.live || live || is_declared_read_only {
+    let arguments_text = if ctx.run.mode.is_apply() || live || is_declared_read_only {
         None
     } else {
         controller_files::ArgumentsText::of(target, module, &args)
     };
     let reviewer = if live { request_reviewer(ctx, scope, module, &args, &redactor) } else { None };
-    let (mode, permission) = match (live, ctx.run.live) {
+    let (mode, permission) = match (live, ctx.run.mode.is_apply()) {
         (true, true) => (Mode::Apply, Permission::Any),
         (true, false) => (Mode::ApplyDuringPlan, Permission::Any),
-        (false, false) if !ctx.run.settings.forgetful => {
+        (false, false) if !ctx.run.options.uses_ansible_behaviour => {
             (Mode::Plan { is_declared_read_only }, Permission::ReadOnly)
         }
         (false, _) => (Mode::Check { is_declared_read_only }, Permission::ReadOnly),
@@ -158,7 +158,8 @@ pub(crate) async fn send_with_journal_step(
     let args = args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect();
     let mut request = Box::new(Request {
         task_id: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
-        is_before_any_change: !ctx.run.live && ctx.run.progress.has_no_possible_effects(),
+        is_before_any_change: !ctx.run.mode.is_apply()
+            && ctx.run.progress.has_no_possible_effects(),
         environment,
         directory: working_directory(ctx, target),
         timeout_seconds: timeout,
@@ -175,7 +176,7 @@ pub(crate) async fn send_with_journal_step(
             && !ctx.run.observer.is_curious(),
         targets: selected_resources,
         // Enables the lockout guard, unless `revert_after` already protects the task.
-        access_backup_id: if (live || !ctx.run.live) && guard.is_none() {
+        access_backup_id: if (live || !ctx.run.mode.is_apply()) && guard.is_none() {
             ctx.lockout_rollback_id(scope, &target.connection)?
         } else {
             None
@@ -199,9 +200,9 @@ pub(crate) async fn send_with_journal_step(
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
-    let _package_prediction = (!ctx.run.live
+    let _package_prediction = (!ctx.run.mode.is_apply()
         && !live
-        && !ctx.run.more_settings.lockstep
+        && !ctx.run.options.disables_optimizations
         && can_batch_packages(module, ctx.inherited))
     .then(|| {
         let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
@@ -276,11 +277,11 @@ pub(crate) async fn send_with_journal_step(
             "delegated tasks are not undone",
         );
     }
-    if !ctx.run.live && !live {
+    if !ctx.run.mode.is_apply() && !live {
         controller_files::record_planned_changes(ctx, target, arguments_text, secret, &response)
             .await;
     }
-    if live && ctx.run.fleet.prediction.is_some() {
+    if live && ctx.run.mode.predicts_apply() {
         response
             .changes
             .iter_mut()
@@ -392,7 +393,7 @@ async fn send_in_order(
         && ctx.slot.earlier_change_count() > 0;
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
-    request.queue_position = (target.delegate.is_none() && !ctx.run.more_settings.lockstep)
+    request.queue_position = (target.delegate.is_none() && !ctx.run.options.disables_optimizations)
         .then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
     let sent_request = remote::unstable::send_request(
@@ -437,7 +438,7 @@ async fn send_in_order(
         Ok(_) => {}
     }
     let is_unchanged = matches!(&response, Ok(Completion { response, .. }) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
-    if ctx.run.live && is_live && !is_probe && !is_unchanged {
+    if ctx.run.mode.is_apply() && is_live && !is_probe && !is_unchanged {
         ctx.slot.record_change();
     }
     response

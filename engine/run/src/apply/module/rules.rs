@@ -29,7 +29,7 @@ pub(crate) async fn refuse_without_plan(
     scope: &HostScope,
     module: &str,
 ) -> Result<Option<ActionResult>> {
-    if !ctx.run.live || !needs_plan(module) {
+    if !ctx.run.mode.is_apply() || !needs_plan(module) {
         return Ok(None);
     }
     let delegate = delegate_host(ctx, scope)?;

@@ -34,7 +34,7 @@ pub(crate) fn select_hosts(run: &Run, pattern: &str, node: &Node) -> Result<Vec<
             .into_iter()
             .for_each(|warning| run.warn(warning.at(node.place())));
     }
-    if let Some(limit) = &run.settings.limit {
+    if let Some(limit) = &run.options.limit {
         let allowed = inventory.select(limit)?;
         hosts.retain(|h| allowed.contains(h));
     }
@@ -66,7 +66,7 @@ pub(crate) fn no_hosts_warning(run: &Run, name: &str, pattern: &str, node: &Node
             .hint("name an inventory: `-i inventory.yaml`, or `-i host1,host2`");
     }
     let reasons = inventory.unmatched_pattern_warnings(pattern);
-    let label = match (&reasons[..], &run.settings.limit) {
+    let label = match (&reasons[..], &run.options.limit) {
         ([], Some(limit)) if inventory.select(pattern).is_ok_and(|hosts| !hosts.is_empty()) => {
             format!("`--limit {limit}` excludes all of its hosts")
         }

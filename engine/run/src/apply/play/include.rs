@@ -65,7 +65,7 @@ pub(crate) fn expand_includes(
             }
         }
     }
-    if !run.live {
+    if !run.mode.is_apply() {
         run.package_tasks.add_included(
             &batch.instance,
             fragments.iter().map(|(steps, hosts)| (&steps[..], &hosts[..])),

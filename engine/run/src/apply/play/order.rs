@@ -76,7 +76,7 @@ pub(crate) fn add_turns(
 
 /// Returns true if steps of a batch may act on the controller.
 pub(crate) fn may_run_on_controller(run: &Run, batch: &Batch) -> bool {
-    lock(&batch.dependency_index).here || run.settings.connection.as_deref() == Some("local")
+    lock(&batch.dependency_index).here || run.options.connection.as_deref() == Some("local")
 }
 
 /// Returns the rules that decide where the hosts of a batch wait for each other.
@@ -104,14 +104,15 @@ pub(crate) fn synchronization_rules<'a>(
         }
         is_enabled
     };
-    let external_reads = |step: &Step| match run.settings.lockstep || run.more_settings.lockstep {
+    let external_reads = |step: &Step| match run.options.has_task_barriers
+        || run.options.disables_optimizations
+    {
         true => ExternalReads { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
         false => lock(&batch.dependency_index).external_reads(step, &batch.instance),
     };
     let on_controller = may_run_on_controller(run, batch);
     let is_fatal = |step: &Step| {
-        run.settings.any_errors_fatal
-            || step.context.innermost_keyword("any_errors_fatal").is_some()
+        run.options.any_errors_fatal || step.context.innermost_keyword("any_errors_fatal").is_some()
     };
     let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || is_fatal(step);
     OrderingRules {

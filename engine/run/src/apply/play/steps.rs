@@ -117,7 +117,9 @@ impl Batch {
         step: &Arc<Step>,
         notified: &mut Vec<Arc<str>>,
     ) {
-        let (StepKind::Handler(_, number), false) = (&step.kind, run.live) else { return };
+        let (StepKind::Handler(_, number), false) = (&step.kind, run.mode.is_apply()) else {
+            return;
+        };
         let is_uncertain = |host: &&Arc<str>| run.progress.is_notification_uncertain(host, *number);
         let before_last = notified.len().saturating_sub(1);
         let count = notified[..before_last].iter().take_while(is_uncertain).count();
@@ -196,7 +198,7 @@ impl Batch {
                     } else if snapshot.earlier_steps_finished {
                         self.skip_step(run, step, host, slot, &snapshot, should_run).await;
                         return;
-                    } else if run.live || !unknown::is_in_rescue(step) {
+                    } else if run.mode.is_apply() || !unknown::is_in_rescue(step) {
                         // The host may still reach this step if an earlier step fails.
                         slot.release_next(ExpectedEffects::default());
                     }
@@ -208,7 +210,7 @@ impl Batch {
 
     /// Returns true unless the user was prompted for the step and declined it.
     async fn is_confirmed(self: &Arc<Batch>, run: &Run, step: &Arc<Step>) -> bool {
-        match &run.more_settings.steps {
+        match &run.options.step_confirmation {
             Some(confirmation) => confirmation.confirm(self, step).await,
             None => true,
         }
@@ -234,7 +236,7 @@ impl Batch {
         } else if !is_reached && !run.progress.is_duplicate_role(host, step.context.role.as_ref()) {
             run.record_unreached_as_skipped(host, step);
         }
-        if !run.live
+        if !run.mode.is_apply()
             && !is_reached
             && unknown::is_in_rescue(step)
             && run.progress.would_rescue_if_change_fails(host, &step.context.sections)

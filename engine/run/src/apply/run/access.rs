@@ -177,7 +177,7 @@ impl Run {
     /// host. A new login cancels any rollback that the host has scheduled. The run may continue for
     /// hours on other hosts, so the check cannot wait until the end.
     pub(crate) fn check_login_if_connection_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
-        if !self.live || error.kind != Kind::Unreachable {
+        if !self.mode.is_apply() || error.kind != Kind::Unreachable {
             return;
         }
         let logins = self.access_changes.take_for_host(host);

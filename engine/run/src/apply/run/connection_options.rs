@@ -2,7 +2,7 @@
 //! order of precedence.
 
 use super::Run;
-use super::settings::Settings;
+use super::options::RunOptions;
 use crate::graph::Context;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
@@ -124,7 +124,7 @@ impl<'a> ConnectionOptions<'a> {
     pub(crate) fn connection(&self) -> Result<Connection> {
         let host = self.scope.host_name().unwrap_or_default().to_owned();
         self.run.fleet.check_variable_files(&host)?;
-        let settings = &self.run.settings;
+        let settings = &self.run.options;
         let is_local = || {
             let has_local_name = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");
             has_local_name
@@ -202,7 +202,7 @@ impl<'a> ConnectionOptions<'a> {
         }
         let client = self
             .string_option(&["ansible_ssh_executable"], "")?
-            .or_else(|| self.run.more_settings.ssh_program.clone());
+            .or_else(|| self.run.options.ssh_program.clone());
         let kind = match client {
             Some(client) => ConnectionKind::SshClient(client, ssh),
             None => ConnectionKind::Ssh(ssh),
@@ -230,7 +230,7 @@ impl<'a> ConnectionOptions<'a> {
             kind,
             ContainerVariables {
                 name: &name,
-                user: user.or_else(|| self.run.settings.user.clone()),
+                user: user.or_else(|| self.run.options.user.clone()),
                 option: &mut option,
             },
         )
@@ -240,7 +240,7 @@ impl<'a> ConnectionOptions<'a> {
     fn login_user(&self) -> Result<Option<String>> {
         let user = self
             .string_option(&["ansible_ssh_user", "ansible_user"], "remote_user")?
-            .or_else(|| self.run.settings.user.clone());
+            .or_else(|| self.run.options.user.clone());
         if let Some(user) = &user {
             validate_user_name(user)?;
         }
@@ -249,7 +249,7 @@ impl<'a> ConnectionOptions<'a> {
 
     /// Resolves the SSH options for an address from the host's variables, the task's keywords and
     /// the settings, in that order of precedence.
-    fn ssh_options(&self, address: String, settings: &Settings) -> Result<Ssh> {
+    fn ssh_options(&self, address: String, settings: &RunOptions) -> Result<Ssh> {
         let port = self
             .first_variable(&["ansible_ssh_port", "ansible_port"])?
             .map_or_else(|| self.keyword("port"), |v| Ok(Some(v)))?;
@@ -284,13 +284,13 @@ impl<'a> ConnectionOptions<'a> {
             host_key_checking: self
                 .bool_option(&["ansible_ssh_host_key_checking", "ansible_host_key_checking"], "")?
                 .unwrap_or(settings.host_key_checking),
-            timeout: Duration::from_secs(seconds.unwrap_or(settings.timeout)),
+            timeout: Duration::from_secs(seconds.unwrap_or(settings.connect_timeout_seconds)),
         })
     }
 
     /// Returns the task's `become` user, or `None` if `become` is off.
     pub(crate) fn become_user(&self) -> Result<Option<Become>> {
-        let settings = &self.run.settings;
+        let settings = &self.run.options;
         let should_become =
             self.bool_option(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
         if should_become { self.configured_become_user().map(Some) } else { Ok(None) }
@@ -298,7 +298,7 @@ impl<'a> ConnectionOptions<'a> {
 
     /// Returns the `become` user, whether or not `become` is on.
     fn configured_become_user(&self) -> Result<Become> {
-        let settings = &self.run.settings;
+        let settings = &self.run.options;
         let method = self
             .string_option(&["ansible_become_method"], "become_method")?
             .or_else(|| settings.become_method.clone());
@@ -324,10 +324,10 @@ impl<'a> ConnectionOptions<'a> {
             user,
             exe: self
                 .string_option(&["ansible_become_exe"], "become_exe")?
-                .or_else(|| self.run.more_settings.become_exe.clone()),
+                .or_else(|| self.run.options.become_exe.clone()),
             flags: self
                 .string_option(&["ansible_become_flags"], "become_flags")?
-                .or_else(|| self.run.more_settings.become_flags.clone()),
+                .or_else(|| self.run.options.become_flags.clone()),
             password,
         })
     }

@@ -100,8 +100,8 @@ impl Reviewer<'_> {
         let mut result = outcome.to_task_result(Duration::ZERO, None);
         result.seals = self
             .run
-            .settings
-            .sealer
+            .options
+            .fingerprinter
             .as_ref()
             .map(|sealer| sealer.fingerprint_changes(&outcome.changes, self.hidden))
             .unwrap_or_default();
@@ -112,7 +112,7 @@ impl Reviewer<'_> {
     /// it is one item of a loop.
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
-        let key = self.run.settings.sealer.as_ref().map_or("", |sealer| sealer.key());
+        let key = self.run.options.fingerprinter.as_ref().map_or("", |sealer| sealer.key());
         let changes = review.changes_for_agent(loop_subject);
         request.permission = Permission::Reviewed(Review::new(key.to_owned(), changes));
         request.reviewed_packages = Some(review.packages());

@@ -103,7 +103,7 @@ impl Run {
     pub(crate) fn lacks_plan_for(&self, host: &str) -> Result<bool> {
         let is_reviewed = self.rules.reviewed_plan.get().is_some()
             && !self.rules.is_plan_unreviewed.load(Ordering::Relaxed);
-        Ok(self.host_rules(host)?.requires_plan && self.live && !is_reviewed)
+        Ok(self.host_rules(host)?.requires_plan && self.mode.is_apply() && !is_reviewed)
     }
 
     /// Checks that this run may change these hosts.

@@ -71,12 +71,12 @@ impl SelectionState {
 /// Returns the resources that `--target` (`settings.aims`) limits the run to on a host, or `None`
 /// if there is no limit.
 pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<ResourcePattern>> {
-    if run.settings.aims.is_empty() {
+    if run.options.targets.is_empty() {
         return None;
     }
     let host_filters: Vec<&TargetFilter> = run
-        .settings
-        .aims
+        .options
+        .targets
         .iter()
         .filter(|filter| filter.hosts.iter().any(|other| other == host))
         .collect();
@@ -90,7 +90,7 @@ impl Run {
     /// Warns about targeted resources that no task manages.
     pub(crate) fn warn_about_unmatched_targets(&self) {
         let matched = lock(&self.selection.matched_targets);
-        for filter in &self.settings.aims {
+        for filter in &self.options.targets {
             if filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource)) {
                 let warning = Diagnostic::input(format!(
                     "`--target {}`: no task on {} manages this resource",

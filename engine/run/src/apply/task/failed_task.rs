@@ -87,7 +87,7 @@ pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {
             "connection",
             keyword(
                 "connection",
-                Value::str(ctx.run.settings.connection.as_deref().unwrap_or("ssh")),
+                Value::str(ctx.run.options.connection.as_deref().unwrap_or("ssh")),
             ),
         ),
         ("delay", task_keyword(&task.delay, Value::Int(5))),

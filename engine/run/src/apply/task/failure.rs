@@ -59,7 +59,7 @@ pub(crate) fn apply_failure(
         _ => ctx.batch.fail_host(run, ctx.host, sections, step.context.handler, failure),
     };
     let is_fatal = !affects_only_this_host
-        && ctx.bool_keyword_or("any_errors_fatal", run.settings.any_errors_fatal).unwrap_or(false);
+        && ctx.bool_keyword_or("any_errors_fatal", run.options.any_errors_fatal).unwrap_or(false);
     if is_fatal {
         ctx.batch.fail_all(ctx.run, step);
     }

@@ -13,7 +13,8 @@ pub(crate) fn notify(
     names: Vec<(String, Node)>,
     is_certain: bool,
 ) -> Result<()> {
-    let timer = if ctx.run.live { revert_after::rollback_timer(ctx, &ctx.scope)? } else { None };
+    let timer =
+        if ctx.run.mode.is_apply() { revert_after::rollback_timer(ctx, &ctx.scope)? } else { None };
     for (name, node) in names {
         let handler_numbers = ctx.batch.handlers_notified_by(ctx.run, &name);
         if handler_numbers.is_empty() {
@@ -30,7 +31,7 @@ pub(crate) fn notify(
                 "The requested handler '{name}' was not found in {lists}"
             ));
             let error = error.suggest_similar(&name, handler_names.iter().map(String::as_str));
-            if ctx.run.settings.error_on_missing_handler {
+            if ctx.run.options.error_on_missing_handler {
                 return Err(Box::new(error));
             }
             ctx.run.warn(error);

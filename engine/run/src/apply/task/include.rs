@@ -64,7 +64,7 @@ pub(crate) async fn request_include(
         }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
         Ok(IncludeDecision::Unknown(reason)) => {
-            let possibly_set_variables = if !ctx.run.live && ctx.start().await {
+            let possibly_set_variables = if !ctx.run.mode.is_apply() && ctx.start().await {
                 plan_uncertain_include(ctx, step).await
             } else {
                 Vec::new()

@@ -13,7 +13,7 @@ use protocol::change::Action;
 pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let has_changed = outcome.changed == Changed::Yes;
     let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();
-    if !ctx.run.live || outcome.is_replayed || !(has_changed || may_have_changed) {
+    if !ctx.run.mode.is_apply() || outcome.is_replayed || !(has_changed || may_have_changed) {
         return;
     }
     let module = short_name(&ctx.task.action.module);

@@ -392,7 +392,7 @@ impl TaskContext<'_> {
         earlier_effects: &Arc<ExpectedEffects>,
         previous_result: &Mutex<Option<Value>>,
     ) -> (HostScope, TaskOutcome, Duration) {
-        if number > 0 && !control.pause.is_zero() && self.run.live {
+        if number > 0 && !control.pause.is_zero() && self.run.mode.is_apply() {
             tokio::time::sleep(control.pause).await;
         }
         let started = Instant::now();

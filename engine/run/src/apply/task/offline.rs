@@ -50,7 +50,7 @@ pub(super) fn evaluate(
     scope: &HostScope,
     is_reached: bool,
 ) -> Option<TaskOutcome> {
-    let collector = ctx.run.more_settings.offline.collector.as_deref()?;
+    let collector = ctx.run.mode.collector()?;
     let module = short_name(&ctx.task.action.module);
     let condition_result =
         ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope_with_earlier_items(scope));
@@ -218,7 +218,7 @@ fn recorded_outcome(
 
 /// In an offline run, commits a task that has run, and returns its outcome without any failure.
 pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> TaskOutcome {
-    if ctx.run.more_settings.offline.collector.is_none() {
+    if !ctx.run.mode.is_offline() {
         return outcome;
     }
     if outcome.status == Status::Failed {
@@ -242,7 +242,7 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
 
 /// In an offline run, passes the task's declarations to the collector.
 pub(super) fn commit_declarations(ctx: &TaskContext<'_>) {
-    let Some(collector) = ctx.run.more_settings.offline.collector.as_deref() else { return };
+    let Some(collector) = ctx.run.mode.collector() else { return };
     declare_unreadable_sources(ctx, collector);
     let handler = handlers::running_handler(ctx, collector);
     let is_recurring =
@@ -277,9 +277,9 @@ pub(crate) fn begin_play(
     directory: &Path,
     location: &SourceLocation,
 ) {
-    let Some(collector) = run.more_settings.offline.collector.as_deref() else { return };
+    let Some(collector) = run.mode.collector() else { return };
     collector.begin_play(name, hosts);
-    if let Some(inspector) = &run.more_settings.offline.inspector {
+    if let Some(inspector) = run.mode.inspector() {
         inspector.enter_playbook_dir(directory);
     }
     let candidates = collector.hosts_changing_inventory();

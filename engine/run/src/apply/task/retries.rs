@@ -90,7 +90,7 @@ impl TaskContext<'_> {
                     && started_at.elapsed() < PLAN_RETRY_TIMEOUT
                     && self.run.progress.has_no_known_changes()
             };
-            if !self.run.live && !may_retry_help() {
+            if !self.run.mode.is_apply() && !may_retry_help() {
                 return Ok(outcome);
             }
             if attempt >= max_attempts {
@@ -104,10 +104,10 @@ impl TaskContext<'_> {
                         format!("gave up after {max_attempts} tries: the `until` condition was never true")
                     });
                 }
-                // Ansible's output format (`forgetful`) prints the whole result anyway.
+                // Ansible's output format prints the whole result anyway.
                 if outcome.status == Status::Failed
                     && !outcome.is_task_error
-                    && !self.run.settings.forgetful
+                    && !self.run.options.uses_ansible_behaviour
                 {
                     outcome.last_result = self.describe_last_result(&outcome);
                 }
@@ -120,7 +120,7 @@ impl TaskContext<'_> {
                 left,
             });
             let pause = checked_duration("delay", delay)?;
-            tokio::time::sleep(if self.run.live {
+            tokio::time::sleep(if self.run.mode.is_apply() {
                 pause
             } else {
                 pause.min(PLAN_RETRY_TIMEOUT / 10)

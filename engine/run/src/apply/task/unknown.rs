@@ -36,7 +36,7 @@ impl TaskContext<'_> {
     /// may set. Marks what it may change on the host as unknown.
     pub(crate) async fn plan_possible_run(&self, scope: &HostScope, reason: String) -> TaskOutcome {
         let (outcome, args) = self.describe_possible_run(scope, reason);
-        if let Some(args) = args.filter(|_| !self.run.live) {
+        if let Some(args) = args.filter(|_| !self.run.mode.is_apply()) {
             mark_changes_unknown(
                 self,
                 scope,
@@ -85,7 +85,7 @@ impl TaskContext<'_> {
     /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its
     /// host.
     pub(crate) fn mark_failure_unknown(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
-        if self.run.fleet.prediction.is_none() || outcome.status != Status::Ok {
+        if !self.run.mode.predicts_apply() || outcome.status != Status::Ok {
             return;
         }
         // A plan can predict failures of file changes, but not of programs.
@@ -154,10 +154,11 @@ impl TaskContext<'_> {
 
     /// During apply, fails a task whose result is still unknown because it depends on a task in
     /// check mode. This ensures that nothing is silently skipped. Tasks in check mode (`checks`)
-    /// and runs with `--target` (`aims`) are exempt.
+    /// and runs with `--target` are exempt.
     pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
-        let may_be_unknown =
-            !self.run.live || self.task_info.checks || !self.run.settings.aims.is_empty();
+        let may_be_unknown = !self.run.mode.is_apply()
+            || self.task_info.checks
+            || !self.run.options.targets.is_empty();
         match outcome.status {
             Status::Unknown if !may_be_unknown => {
                 let reason =
@@ -209,7 +210,7 @@ pub(crate) async fn plan_possible_rescue(
         }
     };
     // Check mode would not reach the task, so its lookups must not run.
-    prediction::track_check_mode_dependence(run.fleet.prediction.is_some(), describe).await;
+    prediction::track_check_mode_dependence(run.mode.predicts_apply(), describe).await;
 }
 
 /// Handles a task in a file or role that may or may not be included. Returns the variables that it
@@ -319,7 +320,7 @@ impl TaskContext<'_> {
 
     /// Reports a task that the plan does not reach, so that it is listed in the plan.
     fn report_possible_run(&self, outcome: &TaskOutcome, items: &[TaskOutcome]) {
-        if self.run.fleet.prediction.is_none() {
+        if !self.run.mode.predicts_apply() {
             return;
         }
         let (task, host) = (self.task_info.clone(), self.host.to_owned());
@@ -340,9 +341,7 @@ impl TaskContext<'_> {
     /// The origin of the variables that the task may set, as a clause for messages.
     fn variable_origin(&self) -> String {
         match &self.uncertain_include {
-            _ if self.run.more_settings.offline.collector.is_some() => {
-                offline::result_label(self, 0)
-            }
+            _ if self.run.mode.is_offline() => offline::result_label(self, 0),
             Some(uncertain_include) => format!("which {} may set", uncertain_include.name),
             None => format!("which the task `{}` may set", self.task_info.name),
         }

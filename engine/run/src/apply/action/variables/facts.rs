@@ -133,7 +133,7 @@ pub(crate) async fn gather(
     let response = send_request(ctx, scope, &target, "setup", args).await?;
     let mut result = result_from_response(response, target.delegate.clone());
     if let Some(gathered) =
-        result.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
+        result.returns.get_mut("ansible_facts").filter(|_| ctx.run.mode.predicts_apply())
         && let Some(mut facts) = gathered.as_map().cloned()
     {
         super::volatile_facts::mark_unknown(&mut facts);

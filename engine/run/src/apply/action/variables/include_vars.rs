@@ -63,7 +63,7 @@ pub(crate) fn include_vars(
         ctx.run.compiler.loader.warn_if_reserved(name, node.place());
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
-    if let Some(inspector) = &ctx.run.more_settings.offline.inspector {
+    if let Some(inspector) = ctx.run.mode.inspector() {
         // The files of a directory may override each other, so record them one by one.
         let recorded_vars: Vars = match text("name") {
             None => included.clone(),

@@ -9,7 +9,7 @@ use super::search::LedgerOrphans;
 use crate::apply::run::Run;
 use crate::apply::run::destroy::DestroyScope;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
-use crate::apply::run::settings::PruneSettings;
+use crate::apply::run::options::PruneSettings;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
 use host::ledger::SkippedTasks;
@@ -25,7 +25,7 @@ use std::sync::Arc;
 impl Run {
     /// Returns true if this run is for [`Run::destroy`].
     pub fn is_destroy(&self) -> bool {
-        self.more_settings.destroy.is_some()
+        self.options.destroy.is_some()
     }
 
     /// Removes, or plans to remove, what the project has created. The playbooks supply only the
@@ -39,7 +39,7 @@ impl Run {
     ) -> BoxFuture<'a, Result<(), Vec<Diagnostic>>> {
         Box::pin(async move {
             let (Some(destroy), Some(options)) =
-                (self.more_settings.destroy.as_deref(), &self.settings.prune)
+                (self.options.destroy.as_deref(), &self.options.prune)
             else {
                 return Ok(());
             };
@@ -57,7 +57,7 @@ impl Run {
                     play: "destroy".into(),
                     hosts: hosts.clone(),
                     free: false,
-                    checks: !self.live,
+                    checks: !self.mode.is_apply(),
                     wave: None,
                 });
                 let removals =
@@ -65,7 +65,7 @@ impl Run {
                 ledgers.extend(futures::future::join_all(removals).await.into_iter().flatten());
             }
             warnings.emit(self);
-            if !self.live && !ledgers.is_empty() {
+            if !self.mode.is_apply() && !ledgers.is_empty() {
                 self.warn_if_unrecorded(destroy, &ledgers);
             }
             Ok(())
@@ -131,7 +131,7 @@ impl Run {
 
     /// Adds a hint to the last error that `--project` works without a playbook.
     fn suggest_project(&self, mut errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
-        if let Some((error, project)) = errors.last_mut().zip(self.settings.project.as_deref()) {
+        if let Some((error, project)) = errors.last_mut().zip(self.options.project.as_deref()) {
             error.hints.push(format!(
                 "to destroy the project without its playbook, pass only `--project {}`",
                 transport::quote(project)
@@ -172,7 +172,7 @@ impl Run {
     /// Warns if the project or role has no resources on any host, because its name may be wrong.
     fn warn_if_unrecorded(&self, destroy: &DestroyScope, ledgers: &[LedgerOrphans]) {
         let list = |names: &BTreeSet<&str>| names.iter().copied().collect::<Vec<_>>().join(", ");
-        let project = self.settings.project.as_deref().unwrap_or_default();
+        let project = self.options.project.as_deref().unwrap_or_default();
         let roles: BTreeSet<&str> =
             ledgers.iter().flat_map(|ledger| &ledger.roles).map(String::as_str).collect();
         if ledgers.iter().all(|ledger| ledger.managed_count == 0) {

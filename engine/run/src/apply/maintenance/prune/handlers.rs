@@ -61,8 +61,11 @@ impl Notifications {
         host: &str,
         orphans: &[Orphan],
     ) -> Vec<PendingHandler> {
-        let handlers: IndexSet<&(String, String)> =
-            orphans.iter().filter(|_| run.live).flat_map(|orphan| &orphan.handlers).collect();
+        let handlers: IndexSet<&(String, String)> = orphans
+            .iter()
+            .filter(|_| run.mode.is_apply())
+            .flat_map(|orphan| &orphan.handlers)
+            .collect();
         let pending = |handler: &(String, String)| {
             let play =
                 self.batches[self.find_handler_batch(run, host, handler)?].0.instance.name.clone();
@@ -86,7 +89,7 @@ impl Notifications {
     ) {
         for handler in &orphan.handlers {
             let (_, name) = handler;
-            if let Some(destroy) = &run.more_settings.destroy {
+            if let Some(destroy) = &run.options.destroy {
                 let text = format!(
                     "the handler `{name}` does not run: if its service remains installed, restart or reload it"
                 );

@@ -41,7 +41,7 @@ impl Run {
         }
         let Some(report) = self.run_report(host) else { return Vec::new() };
         if self.is_stopped() || report.run.hosts.iter().any(|host_run| !host_run.complete) {
-            let has_unknown_tasks = !self.live
+            let has_unknown_tasks = !self.mode.is_apply()
                 && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
             let warning = if has_unknown_tasks {
                 "some tasks are known only after apply, so the plan cannot show what is no longer declared"

@@ -23,7 +23,7 @@ impl Run {
     /// recorded tasks.
     pub(super) async fn read_undo_history(&self, host: &str) -> Result<HostHistory> {
         let (connection, become_user) = self.connection_and_user(host)?;
-        let project = self.settings.project.clone().unwrap_or_default();
+        let project = self.options.project.clone().unwrap_or_default();
         let query = Query::UndoHistory(TaskOwner { project, host: host.to_owned() });
         let mut history =
             HostHistory { host: host.to_owned(), users: Vec::new(), unread_users: Vec::new() };

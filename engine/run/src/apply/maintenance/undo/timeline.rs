@@ -63,7 +63,7 @@ pub(super) fn select_runs(
     let runs = Some(merge_histories(&inventory_histories))
         .filter(|runs| !runs.is_empty())
         .unwrap_or_else(|| merge_histories(&all_histories));
-    let project = run.settings.project.as_deref().unwrap_or_default();
+    let project = run.options.project.as_deref().unwrap_or_default();
     let unread_errors = || -> Vec<Diagnostic> {
         let mut errors: Vec<Diagnostic> =
             unread_hosts.iter().map(|(_, error)| error.clone()).collect();

@@ -431,11 +431,8 @@ fn template_scope(
     let now = std::time::SystemTime::now()
         .duration_since(std::time::UNIX_EPOCH)
         .map_or(0, |d| d.as_secs());
-    let now = if ctx.run.fleet.prediction.is_some() {
-        Value::unknown("the current time")
-    } else {
-        now.into()
-    };
+    let now =
+        if ctx.run.mode.predicts_apply() { Value::unknown("the current time") } else { now.into() };
     locals.insert("template_run_date".into(), now);
     Ok(scope.with_locals(locals))
 }
@@ -475,7 +472,7 @@ pub(crate) fn render_template_file(
         );
     }
     let is_unknown = rendered.first_unknown().is_some();
-    let may_render_partially = (is_unknown && !ctx.run.live || rendered.has_secret())
+    let may_render_partially = (is_unknown && !ctx.run.mode.is_apply() || rendered.has_secret())
         && !scope.hidden
         && !text.is_secret();
     let partial_text = if may_render_partially {

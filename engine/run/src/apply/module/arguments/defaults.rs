@@ -29,7 +29,7 @@ pub(crate) fn complete_arguments(
     if module == "shell" && !args.contains_key("executable") {
         let shell = variable_value(ctx, scope, "ansible_shell_executable")?
             .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL));
-        let shell = shell.or_else(|| ctx.run.more_settings.shell.as_deref().map(Value::str));
+        let shell = shell.or_else(|| ctx.run.options.shell.as_deref().map(Value::str));
         args.extend(
             shell
                 .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL))

@@ -22,7 +22,7 @@ impl Batch {
         let names = run.progress.record_handler_finished(host, number);
         let resumed = run.resumed_run();
         let is_replayed = resumed.is_some() && !run.records.journal.is_past_resume_point(host);
-        if run.live && run.settings.remembers && !is_replayed {
+        if run.mode.is_apply() && run.options.records_pending_handlers && !is_replayed {
             Box::pin(run.remotes.mark_own_handlers_run(host, &self.instance.name, &names, resumed))
                 .await;
         }
@@ -44,7 +44,7 @@ impl Batch {
         host: &str,
         is_play_finished: bool,
     ) {
-        if run.live && run.settings.remembers {
+        if run.mode.is_apply() && run.options.records_pending_handlers {
             // A failed host may not have reached all the steps that notified them.
             let has_failed =
                 run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
@@ -68,7 +68,7 @@ impl Batch {
         host: &str,
         mut names: Vec<String>,
     ) {
-        if run.live && run.settings.remembers {
+        if run.mode.is_apply() && run.options.records_pending_handlers {
             names.retain(|name| !run.progress.is_pending(host, name));
             run.remotes.cancel_notifications(host, &self.instance.name, &names).await;
         }

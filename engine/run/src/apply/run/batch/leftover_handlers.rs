@@ -35,7 +35,7 @@ impl Batch {
     /// Notifies the handlers that earlier runs left pending and that belong to this flush. Does
     /// nothing unless hosts record pending handlers (`settings.remembers`).
     pub(crate) fn notify_pending(&self, run: &Run, host: &str, flush: &Step) {
-        if !run.settings.remembers {
+        if !run.options.records_pending_handlers {
             return;
         }
         // A resumed run replays the steps up to the first unfinished one, and those notify their
@@ -107,7 +107,7 @@ impl Batch {
             let is_foreign = leftover
                 .notifier
                 .as_ref()
-                .is_some_and(|notifier| notifier.project != run.settings.project);
+                .is_some_and(|notifier| notifier.project != run.options.project);
             return finally(if is_include_skipped || is_foreign || omits_tasks(run) {
                 Decision::Keep("this run has not loaded such a handler")
             } else {
@@ -166,5 +166,5 @@ impl Batch {
 fn omits_tasks(run: &Run) -> bool {
     let selection = &run.compiler.selection;
     let has_tags = !selection.skip.is_empty() || selection.only.iter().any(|tag| tag != "all");
-    run.settings.start_at.is_some() || has_tags && !lock(&run.compiler.left_out).is_empty()
+    run.options.start_at.is_some() || has_tags && !lock(&run.compiler.left_out).is_empty()
 }

@@ -61,7 +61,7 @@ pub(crate) fn resolve_vars_prompt(
             continue;
         }
         let value = resolve_prompt(run, prompt, &name, vars)?;
-        let is_private = bool_option(prompt, "private", true) && run.settings.prompts.covers;
+        let is_private = bool_option(prompt, "private", true) && run.options.prompts.covers;
         let is_template = value.as_str().is_some_and(|text| text.contains("{{"))
             && !bool_option(prompt, "unsafe", false);
         match value {
@@ -85,7 +85,7 @@ fn bool_option(prompt: &Node, key: &str, default: bool) -> bool {
 /// Returns the value of one prompt: cached, typed in, or its default if the run is not interactive.
 /// With `encrypt` the value is hashed.
 fn resolve_prompt(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
-    let prompts = &run.settings.prompts;
+    let prompts = &run.options.prompts;
     let key = format!("{} {name}", prompt.place());
     if let Some(cached) = lock(&prompts.answers).get(&key) {
         return Ok(cached.clone());

@@ -98,7 +98,7 @@ impl Run {
     /// that is only sending the queries, so that they share a round trip with the recording.
     pub fn begin_reconciling_ledgers(&self) -> BoxFuture<'_, PendingInspections> {
         Box::pin(async move {
-            if self.is_stopped() || self.settings.project.is_none() {
+            if self.is_stopped() || self.options.project.is_none() {
                 return PendingInspections::default();
             }
             let hosts = self.progress.counts().into_iter().map(async |(host, ..)| {
@@ -116,7 +116,7 @@ impl Run {
         Box::pin(async move {
             for (host, responses) in pending.0 {
                 let ledger_inspections = await_inspections(&host, responses).await;
-                self.record_inspections(&host, &ledger_inspections, self.live).await;
+                self.record_inspections(&host, &ledger_inspections, self.mode.is_apply()).await;
             }
             self.records.former_names.rename_warnings.emit(self);
         })
@@ -150,7 +150,7 @@ impl Run {
                 .run
                 .hosts
                 .iter_mut()
-                .for_each(|host_run| host_run.complete &= self.settings.prune.is_none());
+                .for_each(|host_run| host_run.complete &= self.options.prune.is_none());
             self.query_running_agents(host, &Query::Inspect(report)).await
         };
         let has_no_former_name = async || {
@@ -248,11 +248,11 @@ impl Run {
     /// Returns true if `name` may be a former name of this project, or of this host because it is
     /// no longer in the inventory.
     pub(crate) fn may_be_former_name(&self, host: &str, name: &TaskOwner) -> bool {
-        match (name.host == host, self.settings.project.as_ref() == Some(&name.project)) {
+        match (name.host == host, self.options.project.as_ref() == Some(&name.project)) {
             (false, true) => {
                 !language::locks::read(&self.fleet.inventory).hosts.contains_key(&name.host)
             }
-            (true, false) => self.more_settings.formerly.contains(&name.project),
+            (true, false) => self.options.former_project_names.contains(&name.project),
             _ => false,
         }
     }
@@ -288,7 +288,7 @@ impl Run {
     /// former name: its playbook has the same name, and it has most of this run's tasks.
     fn warn_if_likely_renamed(&self, host: &str, candidate: &OwnerOverlap) {
         let OwnerOverlap { name, same, missing, .. } = candidate;
-        let project = self.settings.project.as_deref().unwrap_or_default();
+        let project = self.options.project.as_deref().unwrap_or_default();
         let playbook = |project: &str| project.rsplit('/').next().map(str::to_owned);
         if name.host == host && same > missing && playbook(&name.project) == playbook(project) {
             let text = format!(

@@ -156,7 +156,7 @@ impl Run {
 
     /// Resumes this project's last interrupted run.
     pub(crate) async fn resume(&self, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
-        let project = self.settings.project.clone().unwrap_or_default();
+        let project = self.options.project.clone().unwrap_or_default();
         let runs_by_host = futures::future::join_all(
             hosts.iter().map(|host| self.interrupted_runs(host, &project)),
         )
@@ -254,7 +254,10 @@ impl Run {
             .records
             .journal
             .with_host(host, |journal| std::mem::take(&mut journal.finished_steps));
-        if self.live && continues && (failed || finished.iter().any(|finished| finished.failed)) {
+        if self.mode.is_apply()
+            && continues
+            && (failed || finished.iter().any(|finished| finished.failed))
+        {
             for FinishedStep { connection, user, step, .. } in finished {
                 self.remotes.mark_failure_final(&connection, user.as_ref(), step).await;
             }

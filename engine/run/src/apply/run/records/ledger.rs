@@ -1,7 +1,7 @@
 //! The ledger, in which hosts record the tasks that declare resources and the outcome of each run.
 
+use crate::apply::run::options::ReviewedPlan;
 use crate::apply::run::progress::HostExit;
-use crate::apply::run::settings::ReviewedPlan;
 use crate::apply::run::{Run, emit_warning};
 use futures::future::BoxFuture;
 use host::ledger::Query;
@@ -126,10 +126,12 @@ impl Run {
     pub fn enable_host_locking(&self) {
         let observer = self.observer.clone();
         let locking_run =
-            self.settings.project.clone().filter(|_| self.live).map(|project| LockingRun {
-                claim: self.run_identity(project),
-                patience: self.settings.lock_timeout,
-                tell: Arc::new(move |warning| emit_warning(&*observer, warning)),
+            self.options.project.clone().filter(|_| self.mode.is_apply()).map(|project| {
+                LockingRun {
+                    claim: self.run_identity(project),
+                    patience: self.options.lock_timeout,
+                    tell: Arc::new(move |warning| emit_warning(&*observer, warning)),
+                }
             });
         self.remotes.set_locking_run(locking_run);
     }
@@ -167,7 +169,7 @@ impl Run {
         plan: &ReviewedPlan,
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let (plan_id, project) = (plan.id(), self.settings.project.clone().unwrap_or_default());
+        let (plan_id, project) = (plan.id(), self.options.project.clone().unwrap_or_default());
         let find_use =
             async |host: &String| -> language::diagnostic::Result<Option<AppliedPlanRecord>> {
                 let (connection, _) = self.connection_and_user(host)?;
@@ -208,7 +210,7 @@ impl Run {
                 }
                 errors
             })
-        } else if self.live {
+        } else if self.mode.is_apply() {
             self.mark_plan_applied(plan, hosts).await
         } else {
             Ok(())
@@ -282,9 +284,9 @@ impl Run {
 
     /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
     fn ledger_run_without_hosts(&self) -> Option<ledger::Run> {
-        let project = self.settings.project.clone()?;
+        let project = self.options.project.clone()?;
         let (RunStart { id, began, .. }, clone) =
-            (&self.records.started, self.more_settings.clone.clone());
+            (&self.records.started, self.options.clone_id.clone());
         let (id, began, ended) = (id.clone(), began.clone(), plan::saved::now());
         Some(ledger::Run {
             id,
@@ -302,7 +304,7 @@ impl Run {
     fn host_run(&self, host: String, counts: Counts, host_exit: Option<HostExit>) -> HostRun {
         let incomplete_count =
             counts.failed + counts.unreachable + counts.undecided + counts.rescued;
-        let complete = self.settings.whole
+        let complete = self.options.is_whole_project
             && (self.is_destroy() || self.records.ledger_usage.has_play(&host))
             && !self.records.partial_plays.has_unknown_tasks()
             && !self.is_stopped()
@@ -408,7 +410,7 @@ impl Run {
             for warning in self.remotes.record_run_end(&run, is_complete).await {
                 self.warn(language::diagnostic::Diagnostic::input(warning));
             }
-            let Some(plan) = self.more_settings.plan.as_ref().filter(|_| is_complete) else {
+            let Some(plan) = self.options.saved_plan.as_ref().filter(|_| is_complete) else {
                 return;
             };
             let (plan_id, hosts) = (plan.id(), self.progress.counts());

@@ -129,7 +129,7 @@ impl Run {
 
     /// Builds the request for a query. In a plan, the answer reflects the planned changes.
     pub(crate) fn ledger_request(&self, query: &Query, permission: Permission) -> Request {
-        let mode = if self.live { Mode::Apply } else { Mode::PLAN };
+        let mode = if self.mode.is_apply() { Mode::Apply } else { Mode::PLAN };
         let operation = Operation::QueryLedger(ledger_query(query));
         Request::new(self.new_request_id(), operation, mode, permission)
     }

@@ -108,7 +108,7 @@ impl Run {
     /// Returns true if the run may find resources that are no longer declared. That requires it to
     /// cover the whole project, without a limit or tags.
     pub(crate) fn tracks_skipped_tasks(&self) -> bool {
-        self.settings.whole && self.settings.project.is_some()
+        self.options.is_whole_project && self.options.project.is_some()
     }
 
     /// Records a step that a host does not reach although it has not failed, for example after

@@ -16,16 +16,14 @@ impl Run {
     /// Stores the data that another controller needs to take over this apply on the message bus, if
     /// the bus has peers. If the run depends on interactive input, warns instead.
     pub(crate) async fn publish_takeover_data(self: &Arc<Self>, playbooks: &[PathBuf]) {
-        let Some(bus) = self
-            .remotes
-            .bus()
-            .filter(|bus| self.live && self.settings.project.is_some() && bus.has_peers())
-        else {
+        let Some(bus) = self.remotes.bus().filter(|bus| {
+            self.mode.is_apply() && self.options.project.is_some() && bus.has_peers()
+        }) else {
             return;
         };
         let warning_text = "if this machine fails, no standby controller will resume this run";
-        let Some(command) = &self.more_settings.command else { return };
-        if !command.is_whole || self.settings.prompts.were_answered() {
+        let Some(command) = &self.options.command_line else { return };
+        if !command.is_whole || self.options.prompts.were_answered() {
             return self.warn(
                 Diagnostic::input(warning_text)
                     .note("the run uses answers to prompts, which never leave this machine"),
@@ -119,7 +117,7 @@ impl Run {
         hosts: &IndexSet<String>,
     ) -> Result<(), Vec<Diagnostic>> {
         let has_inputs = self.require_original_inputs(run, hosts).await.map_err(|e| vec![*e])?;
-        let project = self.settings.project.clone().unwrap_or_default();
+        let project = self.options.project.clone().unwrap_or_default();
         let runs_by_host = futures::future::join_all(
             hosts.iter().map(|host| self.interrupted_runs(host, &project)),
         )

@@ -65,7 +65,7 @@ impl UndoScope {
 impl Run {
     /// Returns true if this run is for [`Run::undo`].
     pub fn is_undo(&self) -> bool {
-        self.more_settings.undo.scope.is_some()
+        self.options.undo_scope.is_some()
     }
 
     /// Returns the ID under which hosts keep this run's undo data. A resumed run adds to the data of
@@ -77,14 +77,14 @@ impl Run {
     /// Returns how a host records this run's changes; `None` if it does not.
     pub(crate) fn undo_recording(&self, host: &str) -> Option<UndoRecording> {
         // A destroy is meant to leave nothing behind.
-        let is_recorded = self.live && self.more_settings.destroy.is_none();
-        let project = self.settings.project.clone().filter(|_| is_recorded)?;
+        let is_recorded = self.mode.is_apply() && self.options.destroy.is_none();
+        let project = self.options.project.clone().filter(|_| is_recorded)?;
         Some(UndoRecording::new(
             TaskOwner { project, host: host.to_owned() },
             self.undo_id().to_owned(),
             self.records.started.microseconds(),
             self.is_undo(),
-            self.more_settings.undo.limits,
+            self.options.undo_limits,
         ))
     }
 
@@ -103,14 +103,14 @@ impl Run {
     /// Records a task that has run a command. Even if `changed_when` hides that, an undo cannot
     /// know that the command changed nothing.
     pub(crate) fn record_command(&self, host: &str, task: &str) {
-        if self.live && self.settings.project.is_some() {
+        if self.mode.is_apply() && self.options.project.is_some() {
             self.records.ledger_usage.record_command(host, format!("`{task}`"));
         }
     }
 
     /// Records a task whose effects an undo cannot revert.
     pub(crate) fn record_irreversible(&self, host: &str, task: &str, reason: &str) {
-        if self.live && self.settings.project.is_some() {
+        if self.mode.is_apply() && self.options.project.is_some() {
             self.records.ledger_usage.record_irreversible(
                 host,
                 format!("`{task}`"),

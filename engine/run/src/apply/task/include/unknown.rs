@@ -38,7 +38,7 @@ pub(crate) async fn plan_uncertain_include(
 /// Marks all the host's variables and resources as unknown, for an include whose content is unknown
 /// at plan time. Returns that marker with its origin.
 async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
-    if ctx.run.more_settings.offline.collector.is_some() {
+    if ctx.run.mode.is_offline() {
         offline::declare_unknown_include(ctx);
         offline::commit_declarations(ctx);
         return ctx.mark_variables_unknown(vec![(
@@ -176,8 +176,7 @@ async fn expand_possible_include(
     let mut may_set = Vec::new();
     // A role's variables are visible to the play. This role's are uncertain, so remove them again.
     // `engine diff` keeps them, because it must notice changes to their values.
-    let keeps_roles = ctx.run.more_settings.offline.collector.is_some()
-        && ctx.run.more_settings.offline.inspector.is_none();
+    let keeps_roles = ctx.run.mode.is_offline() && ctx.run.mode.inspector().is_none();
     write(roles).retain(|role| {
         let is_included_role = is_included_role(role) && !keeps_roles;
         if is_included_role {

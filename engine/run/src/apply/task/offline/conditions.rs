@@ -94,7 +94,7 @@ pub(crate) fn possible_include_conditions(
     ctx: &TaskContext<'_>,
     request: &IncludeRequest,
 ) -> Vec<Identity> {
-    if ctx.run.more_settings.offline.collector.is_none() {
+    if !ctx.run.mode.is_offline() {
         return Vec::new();
     }
     let scope = ctx.scope.with_locals(request.context.locals.clone());

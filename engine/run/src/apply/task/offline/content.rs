@@ -61,8 +61,7 @@ fn unknown_from_files(
 
 /// Returns the content of a file that is copied as it is.
 pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> RenderedArgument {
-    let cache =
-        ctx.run.more_settings.offline.collector.as_ref().map(|collector| &collector.file_cache);
+    let cache = ctx.run.mode.collector().map(|collector| &collector.file_cache);
     let cached = cache.and_then(|cache| lock(cache).get(path).cloned());
     let (value, display_text) = cached.unwrap_or_else(|| {
         let content =

@@ -32,7 +32,7 @@ pub(crate) enum Reachability<'a> {
 
 /// Shows a task to the inspector before it is evaluated.
 pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reachability<'_>) {
-    let Some(inspector) = ctx.run.more_settings.offline.inspector.as_deref() else { return };
+    let Some(inspector) = ctx.run.mode.inspector() else { return };
     record_secret_arguments(inspector, step);
     if !inspector.includes_host(ctx.host) {
         return;
@@ -285,7 +285,7 @@ pub(crate) fn end_play(run: &Run, inspector: &Inspector, play: &Arc<PlayInstance
 
 /// Shows the tasks and handlers that the hosts of a batch have not reached, and completes the play.
 pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<Step>]) {
-    let Some(inspector) = run.more_settings.offline.inspector.as_deref() else { return };
+    let Some(inspector) = run.mode.inspector() else { return };
     let handlers: Vec<Arc<Step>> = lock(&batch.handlers).steps().cloned().collect();
     for host in &batch.instance.batch {
         inspector.add_secret_names(read(&run.fleet.host_variables(host).no_log_variables).clone());
@@ -322,7 +322,7 @@ pub(crate) fn record_assignments(
     (host, registered): (&str, &[(String, Value)]),
     (owner, outcome): (&str, &TaskOutcome),
 ) {
-    let Some(inspector) = ctx.run.more_settings.offline.inspector.as_deref() else { return };
+    let Some(inspector) = ctx.run.mode.inspector() else { return };
     let record = |host: &str, name: &str, kind: AssignmentKind, value: Value| {
         let (location, binding) = (ctx.task.place.clone(), Binding::Value(value));
         inspector.history.record(host, name, Assignment { kind, location, binding });
@@ -345,13 +345,8 @@ pub(crate) fn record_assignments(
 
 /// Notes a failure that would stop the host in an apply. `message` holds no secret.
 pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
-    if let Some(inspector) = ctx
-        .run
-        .more_settings
-        .offline
-        .inspector
-        .as_deref()
-        .filter(|inspector| inspector.includes_host(ctx.host))
+    if let Some(inspector) =
+        ctx.run.mode.inspector().filter(|inspector| inspector.includes_host(ctx.host))
     {
         let (name, location) = (&ctx.task_info.name, &ctx.task_info.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({location}): {message}"));

@@ -21,7 +21,7 @@ fn add_barrier(ctx: &TaskContext<'_>, collector: &Collector) {
 
 /// Records an include whose tasks are unknown.
 pub(super) fn note_unknown_include(ctx: &TaskContext<'_>) {
-    if let Some(collector) = &ctx.run.more_settings.offline.collector {
+    if let Some(collector) = ctx.run.mode.collector() {
         add_barrier(ctx, collector);
     }
 }
@@ -98,7 +98,7 @@ pub(super) fn evaluate(
 
 /// Records a task's failure, if an apply is certain to have it too. `message` is redacted.
 pub(super) fn note_failure(ctx: &TaskContext<'_>, outcome: &TaskOutcome, message: &str) {
-    let collector = ctx.run.more_settings.offline.collector.as_deref();
+    let collector = ctx.run.mode.collector();
     let Some(collector) = collector.filter(|collector| collector.is_preflight()) else { return };
     // An apply may get other answers to the prompts.
     let is_certain = ctx.batch.instance.prompted.is_empty()

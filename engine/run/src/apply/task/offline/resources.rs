@@ -127,7 +127,7 @@ impl DeclarationBuilder<'_> {
 
     /// Adds the keywords that affect what a module does to the host.
     fn add_keyword_attributes(&mut self) {
-        let (ctx, defaults) = (self.ctx, &self.ctx.run.settings);
+        let (ctx, defaults) = (self.ctx, &self.ctx.run.options);
         let user = match self.connection_option("ansible_become", "become") {
             Some(unknown) if unknown.first_unknown().is_some() => Some(unknown),
             become_flag if become_flag.as_ref().map_or(defaults.becomes, is_true) => Some(
@@ -188,7 +188,7 @@ impl DeclarationBuilder<'_> {
         declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
         declaration.delegate = changed_delegate(self.ctx, self.scope);
         if kind == "unit" && declaration.delegate.is_none() {
-            let collector = self.ctx.run.more_settings.offline.collector.as_deref();
+            let collector = self.ctx.run.mode.collector();
             declaration.real_name = collector
                 .and_then(|collector| collector.aliased_unit(self.ctx.host, &declaration.name));
         }

@@ -269,7 +269,7 @@ pub(super) fn store_outcome_facts(ctx: &TaskContext<'_>, scope: &HostScope, outc
         let getent_variable =
             database.map(|(_, node)| UncertainNames::Set(format!("getent_{}", node.raw_value())));
         // `engine explain` gathers facts before the run, or takes them from the fact cache.
-        let is_explaining = ctx.run.more_settings.offline.inspector.is_some();
+        let is_explaining = ctx.run.mode.inspector().is_some();
         let is_complete =
             is_explaining && ctx.task.own && fleet.host_variables(ctx.host).has_gathered_facts();
         let origin = if is_explaining { MISSING_FACT } else { "a fact that no snapshot records" };

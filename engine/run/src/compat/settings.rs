@@ -1,15 +1,17 @@
-//! The options of a run.
+//! The released options of a run, and their conversion to [`RunOptions`] and [`Mode`].
 
-use super::batch::prompts::Prompts;
-use super::confirmation::StepConfirmation;
-use super::destroy::DestroyScope;
-use super::records::undo::UndoScope;
-use super::selection::TargetFilter;
+use crate::apply::{
+    CommandLine, DestroyScope, Prompts, PruneSettings, ReviewedPlan, Run, StepConfirmation,
+    TargetFilter, UndoScope,
+};
 use crate::declarations::{Collector, SnapshotRecorder};
 use crate::explain::Inspector;
+use crate::graph::compile::Compiler;
+use crate::unstable::{Mode, RunOptions, RunParts, new_run};
+use crate::vars::Fleet;
 use host::ledger::undo::UndoLimits;
-use plan::Plan;
-use std::collections::HashSet;
+use plan::event::Observer;
+use remote::Remotes;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -152,47 +154,141 @@ pub struct OfflineSettings {
     pub inspector: Option<Arc<Inspector>>,
 }
 
-/// An `engine` command line and its working directory.
-#[derive(Debug, Clone)]
-pub struct CommandLine {
-    /// The working directory.
-    pub folder: PathBuf,
-    /// The arguments.
-    pub arguments: Vec<String>,
-    /// True if the arguments are enough to repeat the run; false if the user also typed passwords.
-    pub is_whole: bool,
+/// The components needed to create a run.
+pub struct RunSetup {
+    /// The inventory, and the variables of all hosts.
+    pub fleet: Arc<Fleet>,
+    /// Compiles plays into steps.
+    pub compiler: Compiler,
+    /// Connects to hosts.
+    pub remotes: Remotes,
+    /// Receives all events.
+    pub observer: Arc<dyn Observer>,
+    /// True for an apply, false for a plan.
+    pub live: bool,
+    /// Options.
+    pub settings: Settings,
+    /// The inventory sources.
+    pub inventory_sources: Vec<String>,
 }
 
-/// A saved plan being applied.
-#[derive(Debug, Clone)]
-pub struct ReviewedPlan {
-    /// The path of the plan file.
-    pub path: PathBuf,
-    /// A key that is unique to this plan and shared by all its copies.
-    pub key: String,
+impl Run {
+    /// Creates a run without starting it.
+    pub fn new(setup: RunSetup) -> Arc<Run> {
+        Run::with_more_settings(setup, MoreSettings::default())
+    }
+
+    /// Like `new`, with additional options.
+    pub fn with_more_settings(setup: RunSetup, more_settings: MoreSettings) -> Arc<Run> {
+        let RunSetup { fleet, compiler, remotes, observer, live, settings, inventory_sources } =
+            setup;
+        let mode = mode(live, fleet.prediction.is_some(), &settings, &more_settings.offline);
+        let options = options(settings, more_settings);
+        new_run(RunParts { fleet, compiler, remotes, observer, mode, options, inventory_sources })
+    }
 }
 
-/// `--prune`: limits on removing resources that are no longer declared.
-#[derive(Debug, Clone, Default)]
-pub struct PruneSettings {
-    /// `--prune-max`: the maximum number of resources to remove from a host, regardless of their
-    /// share of the total.
-    pub most: Option<usize>,
-    /// True if packages are removed too.
-    pub packages: bool,
-    /// The resources that a saved plan removes, as host, kind and name. If set, nothing else is
-    /// removed.
-    pub reviewed: Option<Arc<HashSet<(String, String, String)>>>,
+fn mode(live: bool, has_prediction: bool, settings: &Settings, offline: &OfflineSettings) -> Mode {
+    let will_be_applied = settings.sealer.is_some();
+    match offline.collector.clone() {
+        // Even with `live`, a run with a collector must not contact hosts.
+        Some(collector) => Mode::Offline { collector, inspector: offline.inspector.clone() },
+        None if live => Mode::Apply,
+        None if has_prediction => Mode::Plan { will_be_applied },
+        None => Mode::Check { will_be_applied },
+    }
 }
 
-impl PruneSettings {
-    /// The resources that a plan removes.
-    pub fn planned_removals(plan: &Plan) -> HashSet<(String, String, String)> {
-        let tasks = plan.plays.iter().filter(|play| play.undeclared).flat_map(|play| &play.tasks);
-        let rows = tasks.flat_map(|task| &task.hosts);
-        rows.flat_map(|(host, row)| {
-            row.changes.iter().map(|c| (host.clone(), c.kind.clone(), c.name.clone()))
-        })
-        .collect()
+fn options(settings: Settings, more: MoreSettings) -> RunOptions {
+    RunOptions {
+        connection: settings.connection,
+        user: settings.user,
+        key_file: settings.key_file,
+        ssh_args: settings.ssh_args,
+        host_key_checking: settings.host_key_checking,
+        connect_timeout_seconds: settings.timeout,
+        becomes: settings.becomes,
+        become_method: settings.become_method,
+        become_user: settings.become_user,
+        become_password: settings.become_password,
+        password: settings.password,
+        port: settings.port,
+        forks: settings.forks,
+        force_handlers: settings.force_handlers,
+        strategy: settings.strategy,
+        error_on_missing_handler: settings.error_on_missing_handler,
+        poll_seconds: settings.poll,
+        start_at: settings.start_at,
+        no_log: settings.no_log,
+        any_errors_fatal: settings.any_errors_fatal,
+        limit: settings.limit,
+        has_task_barriers: settings.lockstep,
+        uses_ansible_behaviour: settings.forgetful,
+        records_pending_handlers: settings.remembers,
+        project: settings.project,
+        targets: settings.aims,
+        prune: settings.prune,
+        resumes: settings.resumes,
+        lock_timeout: settings.lock_timeout,
+        is_whole_project: settings.whole,
+        prompts: settings.prompts,
+        fingerprinter: settings.sealer,
+        become_exe: more.become_exe,
+        become_flags: more.become_flags,
+        ssh_program: more.ssh_program,
+        shell: more.shell,
+        python: more.python,
+        injects_invocation: more.invocation,
+        task_timeout: more.task_timeout,
+        step_confirmation: more.steps,
+        former_project_names: more.formerly,
+        clone_id: more.clone,
+        playbook: more.playbook,
+        disables_optimizations: more.lockstep,
+        saved_plan: more.plan,
+        command_line: more.command,
+        taken_over_run: more.takes_over,
+        destroy: more.destroy,
+        snapshot_recorder: more.recorder,
+        undo_scope: more.undo.scope,
+        undo_limits: more.undo.limits,
+    }
+}
+
+/// Returns the value of the released field `Run::settings`.
+pub(crate) fn released_settings(options: &RunOptions) -> Settings {
+    Settings {
+        connection: options.connection.clone(),
+        user: options.user.clone(),
+        key_file: options.key_file.clone(),
+        ssh_args: options.ssh_args.clone(),
+        host_key_checking: options.host_key_checking,
+        timeout: options.connect_timeout_seconds,
+        becomes: options.becomes,
+        become_method: options.become_method.clone(),
+        become_user: options.become_user.clone(),
+        become_password: options.become_password.clone(),
+        password: options.password.clone(),
+        port: options.port,
+        forks: options.forks,
+        force_handlers: options.force_handlers,
+        strategy: options.strategy.clone(),
+        error_on_missing_handler: options.error_on_missing_handler,
+        poll: options.poll_seconds,
+        start_at: options.start_at.clone(),
+        no_log: options.no_log,
+        any_errors_fatal: options.any_errors_fatal,
+        limit: options.limit.clone(),
+        lockstep: options.has_task_barriers,
+        forgetful: options.uses_ansible_behaviour,
+        remembers: options.records_pending_handlers,
+        project: options.project.clone(),
+        aims: options.targets.clone(),
+        prune: options.prune.clone(),
+        resumes: options.resumes,
+        lock_timeout: options.lock_timeout,
+        whole: options.is_whole_project,
+        prompts: options.prompts.clone(),
+        sealer: options.fingerprinter.clone(),
     }
 }

@@ -1,0 +1,5 @@
+//! Items that the command line needs. They are not part of the public API.
+
+pub use crate::apply::run::mode::Mode;
+pub use crate::apply::run::options::RunOptions;
+pub use crate::apply::run::{RunParts, new_run, options_of};
