@@ -21,7 +21,9 @@ use crate::apply::module::arguments::{content, render_arguments, render_module_n
 use crate::apply::module::request::throttle_semaphore;
 use crate::apply::module::rules::refuse_without_plan;
 use crate::apply::module::target::with_delegated_vars;
-use crate::apply::module::{background, external, run_module, subject, unknown_arguments_result};
+use crate::apply::module::{
+    background, external, run_module, run_with_content, subject, unknown_arguments_result,
+};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::output_limit::limit_output_lines;
 use crate::apply::run::redaction::{Redactor, with_secrets_marked};
@@ -137,8 +139,8 @@ pub(crate) async fn dispatch(
                 Ok(content::ModuleCall::Unknown(cause)) => {
                     Ok(unknown_arguments_result(ctx, scope, name, &args, &cause).await)
                 }
-                Ok(content::ModuleCall::Ready { module, args }) => {
-                    run_module(ctx, scope, &module, args).await
+                Ok(content::ModuleCall::Ready { module, args, display }) => {
+                    run_with_content(ctx, scope, &module, args, display).await
                 }
                 Ok(content::ModuleCall::MissingTemplate(error)) => {
                     Ok(ActionResult { is_task_error: false, ..ActionResult::task_error(&error) })

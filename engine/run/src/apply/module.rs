@@ -40,11 +40,15 @@ use remote::unstable::record_uncertain_task;
 use request::send_request;
 use target::{controller_target, resolve_target};
 
-/// The internal argument that marks content as having placeholders for values unknown at plan time.
-/// Its value names what they depend on.
-pub(crate) const PLACEHOLDERS_ARGUMENT: &str = "_gaps";
-/// The internal argument that holds the redacted form of content with secrets.
-pub(crate) const REDACTED_CONTENT_ARGUMENT: &str = "_covered";
+/// How a plan shows the content that a module call writes.
+#[derive(Default)]
+pub(crate) struct ContentDisplay {
+    /// Set if the arguments have placeholders for values unknown at plan time. Names what they
+    /// depend on, and is marked as secret if those arguments contain a secret.
+    pub(crate) placeholder_cause: Option<Value>,
+    /// The redacted form of content with secrets.
+    pub(crate) redacted: Option<String>,
+}
 
 /// Arguments whose value is written to a file unchanged.
 const CONTENT_ARGUMENTS: [&str; 4] = ["content", "line", "block", "value"];
@@ -122,7 +126,18 @@ pub(crate) async fn run_module(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
+    args: Map,
+) -> Result<ActionResult> {
+    run_with_content(ctx, scope, module, args, ContentDisplay::default()).await
+}
+
+/// Like `run_module`, for arguments whose content the controller has prepared.
+pub(crate) async fn run_with_content(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
     mut args: Map,
+    mut display: ContentDisplay,
 ) -> Result<ActionResult> {
     let Some(definition) = modules::registry::find(module) else {
         return Err(Box::new(playbook::unknown_module_error(
@@ -130,8 +145,6 @@ pub(crate) async fn run_module(
             &ctx.task.action.place,
         )));
     };
-    let mut placeholder_cause = args.shift_remove(PLACEHOLDERS_ARGUMENT);
-    let redacted_content = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
     let original_args = ACCOUNT_ARGUMENTS
         .iter()
         .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
@@ -141,7 +154,8 @@ pub(crate) async fn run_module(
             return Ok(unknown_arguments_result(ctx, scope, module, &args, cause).await);
         };
         let cause = Value::from(cause);
-        placeholder_cause = Some(if partial_args.has_secret { cause.into_secret() } else { cause });
+        display.placeholder_cause =
+            Some(if partial_args.has_secret { cause.into_secret() } else { cause });
         args = partial_args.args;
     }
     if let Err(error) = (definition.check)(&args) {
@@ -174,10 +188,8 @@ pub(crate) async fn run_module(
     // External modules report their own secret arguments.
     let invocation = (includes_invocation(ctx, scope) && !traits.runs_external_module)
         .then(|| invocation::invocation(definition, &args));
-    args.extend(placeholder_cause.map(|cause| (PLACEHOLDERS_ARGUMENT.into(), cause)));
-    args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let requested_packages = packages::requested_names(&args);
-    let mut response = send_request(ctx, scope, &target, &name, args)
+    let mut response = send_request(ctx, scope, &target, &name, args, &display)
         .await
         .map_err(|error| explain_unknown_delegate(ctx, &target, error))?;
     packages::mark_dependencies(&mut response.changes, &requested_packages);
@@ -252,7 +264,8 @@ pub(crate) async fn run_module_on(
     if let Err(error) = (definition.check)(&args) {
         return Ok(ActionResult::task_error(&argument_diagnostic(ctx, error)));
     }
-    let response = send_request(ctx, scope, target, &unambiguous_name(definition), args).await?;
+    let (name, display) = (unambiguous_name(definition), ContentDisplay::default());
+    let response = send_request(ctx, scope, target, &name, args, &display).await?;
     if ctx.targeted_resources().is_some() {
         return Ok(ctx.targeted_result(response, target));
     }

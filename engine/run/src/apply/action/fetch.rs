@@ -1,6 +1,7 @@
 //! `fetch`: copies a file from the host to a directory on the controller.
 
 use crate::apply::context::TaskContext;
+use crate::apply::module::ContentDisplay;
 use crate::apply::module::arguments::content::bool_argument;
 use crate::apply::module::check_mode::applies_all_changes;
 use crate::apply::module::request::send_with_journal_step;
@@ -69,8 +70,16 @@ pub(crate) async fn fetch(
         let slurp_args = [("src", Value::str(&source))].into_iter().chain(chunk_args);
         let slurp_args = slurp_args.map(|(name, value)| (name.into(), value)).collect();
         // Not journaled: a resumed run checks the file again.
-        let response =
-            send_with_journal_step(ctx, scope, &target, "slurp", slurp_args, None).await?;
+        let response = send_with_journal_step(
+            ctx,
+            scope,
+            &target,
+            "slurp",
+            slurp_args,
+            &ContentDisplay::default(),
+            None,
+        )
+        .await?;
         Ok::<_, Box<Diagnostic>>(result_from_response(response, target.delegate.clone()))
     };
     let first_response =

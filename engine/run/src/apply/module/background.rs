@@ -1,6 +1,7 @@
 //! `async`: runs tasks in the background on the host. They are either polled until they finish or
 //! left for `async_status`.
 
+use super::ContentDisplay;
 use super::arguments::argument_diagnostic;
 use super::environment::render_environment;
 use super::journal;
@@ -71,7 +72,15 @@ pub(crate) async fn run(
         args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect::<Map>().into(),
     );
     let started = result_from_response(
-        send_request(ctx, scope, target, ASYNC_WRAPPER_MODULE, job_args).await?,
+        send_request(
+            ctx,
+            scope,
+            target,
+            ASYNC_WRAPPER_MODULE,
+            job_args,
+            &ContentDisplay::default(),
+        )
+        .await?,
         target.delegate.clone(),
     );
     // A resumed run continues with the job that the interrupted run started.
@@ -166,8 +175,16 @@ async fn query_job(
     let args =
         args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
     let result_step = result_step.map(|step| Box::new(JournalStep { resumes: false, ..*step }));
-    let mut response =
-        send_with_journal_step(ctx, scope, target, "async_status", args, result_step).await?;
+    let mut response = send_with_journal_step(
+        ctx,
+        scope,
+        target,
+        "async_status",
+        args,
+        &ContentDisplay::default(),
+        result_step,
+    )
+    .await?;
     let redactor = ctx.run.host_secrets.job_redactor(id);
     redactor.iter().for_each(|redactor| redactor.redact_response(&mut response));
     Ok(response)

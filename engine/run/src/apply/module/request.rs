@@ -3,10 +3,7 @@
 use super::check_mode::may_change_host;
 use super::environment::render_environment;
 use super::target::changed_delegate;
-use super::{
-    PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT, controller_files, external, journal,
-    revert_after, rules,
-};
+use super::{ContentDisplay, controller_files, external, journal, revert_after, rules};
 use crate::apply::context::TaskContext;
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
@@ -47,20 +44,22 @@ pub(crate) async fn send_request(
     scope: &HostScope,
     target: &Target,
     module: &str,
-    mut args: Map,
+    args: Map,
+    display: &ContentDisplay,
 ) -> Result<Response> {
-    let redacted_content = args.shift_remove(REDACTED_CONTENT_ARGUMENT);
     let step = journal::build_step(ctx, scope, module, &args)?;
-    args.extend(redacted_content.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text)));
     let executes_in_plan =
         ctx.run.mode.predicts_apply() && target.user.is_some() && may_change_host(ctx, scope)?;
     let args_to_simulate = executes_in_plan.then(|| args.clone());
-    match (send_with_journal_step(ctx, scope, target, module, args, step).await, args_to_simulate) {
+    match (
+        send_with_journal_step(ctx, scope, target, module, args, display, step).await,
+        args_to_simulate,
+    ) {
         // An earlier task may create the user. Check mode would fail here, so the task is only
         // simulated.
         (Err(error), Some(args)) if error.kind == Kind::NoUser => {
             mark_depends_on_check_mode();
-            Box::pin(send_with_journal_step(ctx, scope, target, module, args, None)).await
+            Box::pin(send_with_journal_step(ctx, scope, target, module, args, display, None)).await
         }
         (response, _) => response,
     }
@@ -73,13 +72,12 @@ pub(crate) async fn send_with_journal_step(
     scope: &HostScope,
     target: &Target,
     module: &str,
-    mut args: Map,
+    args: Map,
+    display: &ContentDisplay,
     step: Option<Box<JournalStep>>,
 ) -> Result<Response> {
-    let redacted_content =
-        args.shift_remove(REDACTED_CONTENT_ARGUMENT).map(|text| text.to_string());
-    let placeholder_cause = args.shift_remove(PLACEHOLDERS_ARGUMENT);
-    let has_secret_placeholders = placeholder_cause.as_ref().is_some_and(Value::has_secret);
+    let placeholder_cause = display.placeholder_cause.as_ref();
+    let has_secret_placeholders = placeholder_cause.is_some_and(Value::has_secret);
     let placeholder_cause = placeholder_cause.map(|cause| cause.reveal().to_string());
     let mut step = ctx.run.records.journal.reserve(step);
     report_escalation(ctx, target)?;
@@ -184,7 +182,7 @@ pub(crate) async fn send_with_journal_step(
         rollback_timer: guard,
         step: step.step(),
         placeholder_cause,
-        redacted_content,
+        redacted_content: display.redacted.clone(),
         ..Request::for_module(ctx.run.new_request_id(), module, args, mode, permission)
     });
     if request.record.as_ref().is_some_and(|record| record.secret) {

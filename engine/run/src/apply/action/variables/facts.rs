@@ -1,6 +1,7 @@
 //! `set_fact` and `setup`.
 
 use crate::apply::context::TaskContext;
+use crate::apply::module::ContentDisplay;
 use crate::apply::module::arguments::argument_diagnostic;
 use crate::apply::module::request::send_request;
 use crate::apply::module::target::{facts_delegate, resolve_target};
@@ -130,7 +131,8 @@ pub(crate) async fn gather(
     let module = modules::registry::find("setup")
         .ok_or_else(|| Diagnostic::input("this build has no module `setup`"))?;
     (module.check)(&args).map_err(|e| argument_diagnostic(ctx, e))?;
-    let response = send_request(ctx, scope, &target, "setup", args).await?;
+    let response =
+        send_request(ctx, scope, &target, "setup", args, &ContentDisplay::default()).await?;
     let mut result = result_from_response(response, target.delegate.clone());
     if let Some(gathered) =
         result.returns.get_mut("ansible_facts").filter(|_| ctx.run.mode.predicts_apply())

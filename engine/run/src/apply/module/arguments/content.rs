@@ -3,7 +3,7 @@
 
 use super::{argument_diagnostic, directory};
 use crate::apply::context::TaskContext;
-use crate::apply::module::{PLACEHOLDERS_ARGUMENT, REDACTED_CONTENT_ARGUMENT};
+use crate::apply::module::ContentDisplay;
 use crate::apply::run::redaction::{Redactor, with_kubernetes_secrets_marked};
 use crate::explain::Input;
 use crate::vars::HostScope;
@@ -26,6 +26,8 @@ pub(crate) enum ModuleCall {
         module: String,
         /// The arguments. Names that start with `_` are internal.
         args: Map,
+        /// How a plan shows the content.
+        display: ContentDisplay,
     },
     /// The call depends on this value, which is known only after apply.
     Unknown(String),
@@ -108,6 +110,7 @@ pub(crate) fn prepare(
             mark_content_secret(name, &mut args);
         }
     }
+    let mut display = ContentDisplay::default();
     if args.get("content").is_some_and(Value::has_secret) || scope.hidden {
         mark_content_secret(name, &mut args);
         let node = ctx
@@ -117,14 +120,12 @@ pub(crate) fn prepare(
             .iter()
             .find(|(argument_name, _)| argument_name == "content")
             .filter(|_| name == "copy" && !scope.hidden);
-        add_redacted_content(
-            &mut args,
-            node.and_then(|(_, node)| {
+        display.redacted =
+            if_redacted(node.and_then(|(_, node)| {
                 ctx.run.templates.render_partial(node, &scope.template_scope())
-            }),
-        );
+            }));
     }
-    Ok(ModuleCall::Ready { module: name.to_string(), args })
+    Ok(ModuleCall::Ready { module: name.to_string(), args, display })
 }
 
 /// Checks for missing or conflicting `src`, `dest` and `content`. Returns the error as both the
@@ -163,11 +164,9 @@ fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> 
     }
 }
 
-/// Adds the redacted rendering of content with secrets as the `_covered` argument, if anything in
-/// it is redacted.
-fn add_redacted_content(args: &mut Map, redacted_text: Option<String>) {
-    let redacted = redacted_text.filter(|text| text.contains(REDACTED));
-    args.extend(redacted.map(|text| (REDACTED_CONTENT_ARGUMENT.into(), text.into())));
+/// Returns the redacted rendering of content, unless nothing in it is redacted.
+fn if_redacted(text: Option<String>) -> Option<String> {
+    text.filter(|text| text.contains(REDACTED))
 }
 
 /// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.
@@ -362,15 +361,16 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
         found => found?,
     };
     let (mut rendered, partial_text) = render_template_file(ctx, scope, &source, &path, &mut args)?;
+    let mut display = ContentDisplay::default();
     if let Some(cause) = rendered.first_unknown() {
         let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(cause.to_string())) };
         if text.contains(REDACTED) {
             mark_content_secret("copy", &mut args);
         }
-        args.insert(PLACEHOLDERS_ARGUMENT.into(), cause.into());
+        display.placeholder_cause = Some(cause.into());
         rendered = text.into();
     } else if rendered.has_secret() {
-        add_redacted_content(&mut args, partial_text);
+        display.redacted = if_redacted(partial_text);
     }
     if rendered.has_secret() || scope.hidden {
         mark_content_secret("copy", &mut args);
@@ -393,7 +393,7 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
     if args.get("mode").and_then(Value::as_str) == Some("preserve") {
         args.insert("_mode".into(), format!("{:04o}", FileMetadata::of(&path)?.mode).into());
     }
-    Ok(ModuleCall::Ready { module: "copy".into(), args })
+    Ok(ModuleCall::Ready { module: "copy".into(), args, display })
 }
 
 /// Returns the scope for the template `source`, found at `path`, with the variables that only
@@ -634,7 +634,11 @@ fn prepare_script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> R
 fn prepare_assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let remote = args.get("remote_src").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let Some(source) = args.get("src").filter(|_| !remote) else {
-        return Ok(ModuleCall::Ready { module: "assemble".into(), args });
+        return Ok(ModuleCall::Ready {
+            module: "assemble".into(),
+            args,
+            display: ContentDisplay::default(),
+        });
     };
     if let Some(cause) = source.first_unknown() {
         return Ok(ModuleCall::Unknown(cause.to_string()));
@@ -644,7 +648,7 @@ fn prepare_assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
     let fragments =
         directory::fragments(&mut Uploader { ctx, decrypt, any_encrypted: false }, &path)?;
     args.insert("_tree".into(), fragments);
-    Ok(ModuleCall::Ready { module: "assemble".into(), args })
+    Ok(ModuleCall::Ready { module: "assemble".into(), args, display: ContentDisplay::default() })
 }
 
 /// Returns a boolean argument, or `default` if it is missing or not a boolean.
