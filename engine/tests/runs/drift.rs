@@ -86,6 +86,18 @@ fn what_no_task_declares_is_no_drift() {
 }
 
 #[test]
+fn a_big_integer_in_an_argument_does_not_hide_drift() {
+    let project = site(
+        "\n  - genesis: {path: @/own, parts: [{validators: [a], supply: 1000000000000000000000001}]}",
+    );
+    project.run(0, APPLY);
+    project.run(0, DRIFT);
+    shell(&project, "sed -i s/001/002/ out/own");
+    let output = project.run(2, DRIFT);
+    assert!(output.contains(": 1000000000000000000000001"), "{output}");
+}
+
+#[test]
 fn a_partial_run_neither_causes_nor_hides_drift() {
     let project = site(
         "\n  - copy: {dest: @/own, content: \"a\\n\"}\n  - {lineinfile: {path: @/own, line: '{{ line }}'}, tags: line}",

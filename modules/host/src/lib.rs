@@ -17,6 +17,7 @@ pub mod formats;
 pub mod large_content;
 pub mod ledger;
 mod memory;
+mod notes;
 pub mod overlay;
 pub mod packages;
 mod privileges;

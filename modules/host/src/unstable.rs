@@ -6,3 +6,7 @@ pub use crate::ledger::tracker::tracked_task;
 pub use crate::ledger::undo::capture::{begin_undo_recording, end_undo_recording};
 pub use crate::ledger::undo::messages::encode_undo_recording;
 pub use crate::state_files::handler_queries::handle_handler_query;
+pub use crate::firewall::unfiltered::declare_without_firewall;
+pub use crate::notes::{read_note, write_note};
+pub use crate::services::systemd::inputs::UnitInputs;
+pub use crate::system::mount_options::warn_about_undeclared_restrictions;

@@ -103,6 +103,10 @@ fn mounts_match_their_declarations() {
         before,
         "two names refer to the same device"
     );
+    // The file system is unmounted for options that a remount rejects, and must come back.
+    let invalid = disk("/dev/loop6").replace("state:", "opts: nosuchoption, state:");
+    fixture.engine(&["apply", "--yes"], &invalid).expect_exit(3);
+    assert_eq!(fixture.sh("findmnt -no SOURCE /mnt/disk; ! grep nosuch /etc/fstab"), "/dev/loop6");
     fixture.sh("umount /mnt/disk; losetup -d /dev/loop6");
 }
 

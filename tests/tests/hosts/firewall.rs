@@ -252,3 +252,41 @@ fn narrowing_ssh_to_another_source_is_rolled_back() {
     let rules = site.hosts.sh(0, "nft -f /etc/nftables.conf; nft list ruleset | grep 'dport 22'");
     assert_eq!(rules.trim(), format!("ip saddr {} tcp dport 22 accept", site.hosts.gateway()));
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn rules_stay_owned_while_only_saved_and_a_stopped_firewall_is_drift() {
+    let site = Site::new(&NFTABLES);
+    let not_enabled = "nftables.service is not enabled";
+    site.hosts.sh(0, "systemctl disable nftables");
+    assert!(!site.converge("site", &task("")).contains(not_enabled));
+    site.converge("site", &task("sources: [PEER], permanent: false"));
+    assert_eq!(site.machines_with_access(), ["peer"]);
+    site.hosts.sh(0, NFTABLES.reload);
+    assert_eq!(site.machines_with_access(), ["peer", "controller"]);
+    assert_contains(&site.converge("site", &task("sources: [PEER]")), not_enabled);
+    site.assert_open_to(&["peer"]);
+    site.hosts.sh(0, "systemctl enable nftables");
+
+    for arguments in ["sources: [PEER], backend: nftables", "sources: [PEER]"] {
+        let tasks = task(arguments) + "  - command: /bin/true\n";
+        site.write("site", &tasks);
+        let apply = || site.run("apply --yes -i hosts.yaml site.yaml", 0);
+        assert!(!apply().contains(not_enabled));
+        site.run("drift -i hosts.yaml", 0);
+        site.hosts.sh(0, "nft flush ruleset");
+        assert_contains(&site.run("drift -i hosts.yaml", 2), "no firewall runs");
+        // An apply does not start the firewall, and does not hide that.
+        apply();
+        assert_contains(&site.run("drift -i hosts.yaml", 2), "no firewall runs");
+        site.hosts.sh(0, NFTABLES.reload);
+        site.run("drift -i hosts.yaml", 0);
+    }
+    site.converge("site", &task("sources: [CONTROLLER]"));
+    site.assert_open_to(&["controller"]);
+
+    site.converge("range", &task("").replace("PORT", "9000-9010"));
+    site.write("close", &task("state: closed").replace("PORT", "9005"));
+    let refused = site.run("apply --yes -i hosts.yaml close.yaml", 3);
+    assert_contains(&refused, "the rule for 9000-9010/tcp that a `firewall` task saved");
+}

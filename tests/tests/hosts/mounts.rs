@@ -96,3 +96,35 @@ fn an_edited_task_does_not_destroy_the_files_in_a_tmpfs() {
         assert_eq!(fixture.sh(state), "4194304\nsize=8m", "{edited}");
     }
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_mount_is_found_through_a_symlink_and_follows_its_options() {
+    let fixture = HostFixture::new(&[]);
+    fixture.sh("mkdir /srv/real; ln -s real /srv/link");
+    for (mounted, removed) in [("real", "link"), ("link", "real")] {
+        fixture.converge(&tmpfs(mounted, "mounted"));
+        fixture.engine(&["plan", "--detailed-exitcode"], &tmpfs(removed, "mounted")).expect_exit(0);
+        fixture.converge(&tmpfs(removed, "absent"));
+        assert_eq!(mounts(&fixture), "/");
+        assert_eq!(fixture.sh("readlink /srv/link"), "real");
+    }
+
+    for (name, fstab) in [("first", "/etc/fstab"), ("second", "/etc/other.fstab")] {
+        let task = |options: &str| {
+            format!(
+                "- mount: {{path: /srv/{name}, src: tmpfs, fstype: tmpfs, opts: {options}, fstab: {fstab}, state: mounted}}\n"
+            )
+        };
+        let access = || fixture.sh(&format!("findmnt -no OPTIONS /srv/{name} | cut -d, -f1"));
+        fixture.converge(&task("ro"));
+        fixture.converge(&task("defaults"));
+        assert_eq!(access(), "rw", "{fstab}");
+        // The kernel does the same to a damaged file system.
+        fixture.sh(&format!("mount -o remount,ro /srv/{name}"));
+        let applied = output(&fixture, &["apply", "--yes"], &task("defaults"));
+        assert!(applied.contains("is mounted with `ro`") && access() == "ro", "{applied}");
+        fixture.converge(&task("rw"));
+        assert_eq!(access(), "rw", "{fstab}");
+    }
+}

@@ -85,6 +85,9 @@ fn a_service_gets_its_settings_and_a_bad_unit_does_not_replace_it() {
         (unit(json!({"ExecStart": sleep, "Environment": "A=b c"})), "line 3 (Environment)"),
         (unit(json!({"ExecStart": [sleep, sleep]})), "more than one ExecStart="),
         (unit(json!({"ExecStart": "/no/program"})), "/no/program does not exist"),
+        (unit(json!({"ExecStart": sleep, "User": "deamon"})), "the user deamon does not exist"),
+        (unit(json!({"ExecStart": sleep, "Group": "deamon"})), "the group deamon does not exist"),
+        (json!({"systemd_unit": {"name": "app@", "content": "[Service]"}}), "is a template"),
         (
             json!({"systemd_unit": {"name": "app", "content": "[service]\nExecStart=/bin/true"}}),
             "Unknown section",
@@ -102,6 +105,21 @@ fn a_service_gets_its_settings_and_a_bad_unit_does_not_replace_it() {
     );
     site.apply(&unit(json!({"User": "daemon"}))).expect_exit(0);
     assert_eq!(site.inspect("ps -o args= $pid"), "/bin/sleep 999\n");
+
+    site.hosts.sh(0, "systemctl mask other");
+    let masked = json!({"systemd_unit": {"name": "other", "service": {"ExecStart": sleep}}});
+    expect_failure(&site.plan(&masked), "other.service is masked");
+
+    // A unit without `[Install]` can be neither enabled nor disabled.
+    for enabled in [true, false] {
+        let global = json!({"systemd_unit": {
+            "name": format!("static-{enabled}"), "service": {"ExecStart": sleep},
+            "scope": "global", "state": "stopped", "enabled": enabled,
+        }});
+        assert!(!site.plan(&global).expect_exit(2).out.contains("enabled"));
+        site.engine(&["apply", "plan.json"]).expect_exit(0);
+        site.plan(&global).expect_exit(0);
+    }
 }
 
 #[test]
@@ -129,6 +147,23 @@ fn a_crash_loop_fails_every_apply_until_it_is_fixed() {
     let before = restarts();
     site.inspect("kill -KILL $pid");
     poll_until(|| (restarts() != before).then_some(())).expect("systemd restarts the service");
+    site.plan(&task).expect_exit(0);
+
+    // A saved plan stops a service whether it is between two attempts or running.
+    site.hosts.sh(0, "systemd-run -u flaky -p Restart=always -p RestartSec=999 sleep 999");
+    let stop = json!({"systemd": {"name": "flaky", "state": "stopped"}});
+    site.plan(&stop).expect_exit(2);
+    site.hosts.sh(0, "systemctl kill -s KILL flaky");
+    let is_waiting = || site.hosts.sh(0, "systemctl show -P SubState flaky") == "auto-restart\n";
+    poll_until(|| is_waiting().then_some(())).expect("systemd notices the exit");
+    site.engine(&["apply", "plan.json"]).expect_exit(0);
+
+    // An undo brings back the service that a crash-looping one has replaced.
+    let broken = unit(json!({"ExecStart": "/bin/sh -c 'sleep 1; exit 1'", "Restart": "always"}));
+    expect_failure(&site.apply(&broken), "does not stay up");
+    site.run(&["undo", "--yes"], &broken).expect_exit(0);
+    let is_restored = || site.inspect("ps -o args= $pid || true") == "sleep infinity\n";
+    poll_until(|| is_restored().then_some(())).expect("the former service runs");
     site.plan(&task).expect_exit(0);
 }
 
@@ -159,6 +194,21 @@ fn a_program_that_cannot_run_does_not_replace_one_that_can() {
     site.engine(&["apply", "plan.json"]).expect_exit(0);
     site.hosts.sh(0, "cmp /bin/sleep /usr/local/bin/app && app 0");
     site.plan(&binary("/bin/sleep")).expect_exit(0);
+
+    // The checksum is that of the archive, which is needed only if the program is altered.
+    let digest = site.hosts.sh(
+        0,
+        r"cd /srv; printf '#!/bin/sh\necho 1.2\n' >app; tar cf app.tar app; sha256sum <app.tar | cut -c-64",
+    );
+    let mut archived = binary("/srv/app.tar");
+    archived["binary"]["version"] = "1.2".into();
+    archived["binary"]["checksum"] = format!("sha256:{}", digest.trim()).into();
+    site.apply(&archived).expect_exit(0);
+    site.hosts.sh(0, "mv /srv/app.tar /srv/away");
+    site.plan(&archived).expect_exit(0);
+    site.hosts.sh(0, "mv /srv/away /srv/app.tar; echo '# altered' >>/usr/local/bin/app");
+    site.apply(&archived).expect_exit(0);
+    site.hosts.sh(0, "cmp /srv/app /usr/local/bin/app");
 }
 
 #[test]
@@ -228,4 +278,51 @@ fn a_unit_on_a_used_host_runs_what_the_task_declares() {
     let mut reloaded = unit(json!({"ExecStart": "/bin/sleep 999", "ExecReload": "/bin/true"}));
     reloaded["systemd_unit"]["state"] = "reloaded".into();
     assert!(site.apply(&reloaded).expect_exit(0).err.contains("a reload does not apply"));
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_service_restarts_if_its_files_are_deleted_or_mounted_over() {
+    let site = Site::new();
+    site.hosts.sh(
+        0,
+        r"set -e; cd /srv; mkdir conf; touch a b c other env conf/x; cp /bin/sleep .
+        cd /etc/systemd/system; mkdir app.service.d; printf '[Service]\nNice=1\n' >app.service.d/nice.conf",
+    );
+    let mut task = unit(json!({"ExecStart": "/srv/sleep infinity", "EnvironmentFile": "/srv/env"}));
+    task["systemd_unit"]["watch"] =
+        json!(["/srv/a", "/srv/b", "/srv/c", "/srv/conf", "/srv/env", "/srv/optional"]);
+    site.apply(&task).expect_exit(0);
+    let expect_restart = |tasks: &Value| {
+        let before = site.inspect("echo $pid");
+        site.plan(tasks).expect_exit(2);
+        site.engine(&["apply", "plan.json"]).expect_exit(0);
+        assert_ne!(site.inspect("echo $pid"), before, "{tasks}");
+        site.plan(tasks).expect_exit(0);
+    };
+    for command in [
+        "rm /srv/a",
+        "mount --bind /srv/other /srv/b",
+        "rm -r /etc/systemd/system/app.service.d; systemctl daemon-reload",
+    ] {
+        site.hosts.sh(0, command);
+        expect_restart(&task);
+    }
+    for earlier in [
+        json!({"file": {"path": "/srv/c", "state": "absent"}}),
+        json!({"file": {"path": "/srv/conf/x", "state": "absent"}}),
+        json!({"block": [
+            {"file": {"path": "/etc/systemd/system/app.service.d", "state": "directory"}},
+            {"copy": {"dest": "/etc/systemd/system/app.service.d/new.conf", "content": "[Service]\n"}},
+        ]}),
+    ] {
+        expect_restart(&json!({"block": [earlier, task]}));
+    }
+
+    // Other files in the same directory do not count, and a restart that would fail is not tried.
+    let before = site.inspect("echo $pid; touch /srv/unrelated; rm /srv/sleep");
+    site.plan(&task).expect_exit(0);
+    site.hosts.sh(0, "cp /bin/sleep /srv; rm /srv/env");
+    expect_failure(&site.apply(&task), "/srv/env does not exist");
+    assert_eq!(site.inspect("echo $pid"), before);
 }

@@ -70,6 +70,7 @@ impl Firewall<'_> {
             self.require_known_ruleset()?;
         }
         let before = self.read_rules(backend, zone)?;
+        self.report_if_unfiltered(access, &before)?;
         let claims = self.host.port_claims(access.ports, zone);
         let mut edits: Vec<Edit> = Vec::new();
         for ports in access.rules {
@@ -81,10 +82,11 @@ impl Firewall<'_> {
             }
         }
         // Removals come last, so that sources which stay allowed never lose access.
-        for ports in obsolete_rules(access, &claims, &before, &edits) {
+        let obsolete = obsolete_rules(access, &claims, &before, &edits);
+        for ports in &obsolete {
             tracing::debug!("removing a firewall rule that the task no longer declares");
             self.host.declare_resource(KIND, ports.to_string(), true);
-            edits.extend(Edit::new(ports, false, true).pending_in(&before, backend));
+            edits.extend(Edit::new(ports.clone(), false, permanent).pending_in(&before, backend));
         }
         // The ledger keeps only what is declared, and an undo can bring a removed rule back.
         for claim in claims.iter().filter(|claim| claim.claimant == Claimant::PredecessorRemoved) {
@@ -96,6 +98,14 @@ impl Firewall<'_> {
             return Err(self.host.defer_failure(failure));
         }
         let after = self.apply_edits(backend, zone, before, &edits)?;
+        // A former rule that is still saved remains the task's, so that it can be removed later.
+        for ports in obsolete {
+            let name = ports.to_string();
+            if Edit::new(ports, false, true).pending_in(&after, backend).is_some() {
+                self.host.declare_resource(KIND, name.as_str(), false);
+                self.host.track_existence(KIND, &name, false);
+            }
+        }
         // A rule that an undo has brought back still belongs to the task that added it.
         for claim in claims.iter().filter(|claim| claim.claimant == Claimant::Predecessor) {
             if open && claim.is_created && access.rules.contains(&claim.ports) {

@@ -10,6 +10,7 @@ mod planned;
 pub mod published;
 mod rules;
 mod ufw;
+pub(crate) mod unfiltered;
 pub mod zones;
 
 use super::{Command, Host, Output};

@@ -149,11 +149,19 @@ impl Firewall<'_> {
         // The administrator's files are never edited to close a port.
         for chain in &mut chains {
             let own = own_ports(chain);
-            let is_own =
-                |rule| own.iter().any(|ports| chain.is_removable_for(rule, &ports.traffic()));
-            let flags: Vec<bool> = chain.rules.iter().map(is_own).collect();
-            for (rule, _) in chain.rules.iter_mut().zip(flags).filter(|(_, is_own)| !is_own) {
-                rule.removal = Removal::Impossible;
+            let own_rule = |rule| {
+                own.iter().copied().find(|ports| chain.is_removable_for(rule, &ports.traffic()))
+            };
+            let matches: Vec<Option<&OpenPorts>> = chain.rules.iter().map(own_rule).collect();
+            for (rule, ports) in chain.rules.iter_mut().zip(matches) {
+                match ports {
+                    Some(ports) => {
+                        rule.description = format!(
+                            "the rule for {ports} that a `firewall` task saved in {PERSISTENT_RULES_FILE}"
+                        );
+                    }
+                    None => rule.removal = Removal::Impossible,
+                }
             }
         }
         Ok(chains)

@@ -5,6 +5,7 @@ pub mod authorized_keys;
 pub mod calendar;
 pub mod command_line;
 pub mod digest;
+pub(crate) mod exact_json;
 pub mod ini;
 pub mod openpgp;
 pub mod passwd;

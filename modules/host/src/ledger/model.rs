@@ -4,7 +4,7 @@ use super::parts::FilePartKind;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::value::private_keys;
-use protocol::value::{Map, Value};
+use protocol::value::Map;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -495,7 +495,7 @@ impl TaskRecord {
     }
 
     pub(super) fn arguments(&self) -> Option<Map> {
-        Value::from_json(self.args.as_ref()?).as_map().cloned()
+        crate::formats::exact_json::decode(self.args.as_ref()?).as_map().cloned()
     }
 
     /// Returns a string argument.

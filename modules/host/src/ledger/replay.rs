@@ -91,8 +91,10 @@ pub(super) fn baseline(
             .map(|field| difference_digest(change, field))
             .collect::<Vec<_>>()
     };
+    // A port that is open to everyone is drift even if the run could not restrict it.
+    let is_acceptable = |change: &&Change| !crate::firewall::unfiltered::is_unfiltered_port(change);
     pending_changes(host, modules, task)
-        .map(|changes| Ok(changes?.iter().flat_map(digests).collect()))
+        .map(|changes| Ok(changes?.iter().filter(is_acceptable).flat_map(digests).collect()))
 }
 
 /// Returns what a task would change now, ignoring the differences that already existed when its run

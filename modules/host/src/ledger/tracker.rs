@@ -380,7 +380,7 @@ fn recorded_arguments(
             return None;
         }
     }
-    let json = Value::from(args).to_json();
+    let json = crate::formats::exact_json::encode(&Value::from(args));
     let text = json.to_string();
     (declaration.task.check != DriftCheck::Impossible
         && text.len() <= MAX_ARGUMENT_BYTES

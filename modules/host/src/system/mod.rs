@@ -3,7 +3,7 @@
 pub mod devices;
 pub mod kernel;
 pub mod mount_check;
-mod mount_options;
+pub(crate) mod mount_options;
 mod mount_records;
 pub mod mount_table;
 pub mod mounts;

@@ -1,7 +1,10 @@
 //! Compares mount options with those in force. Only options that the kernel reports reliably are
 //! compared.
 
-use super::mounts::ActiveMount;
+use super::mounts::{ActiveMount, FstabEntry};
+use crate::Host;
+use protocol::outcome::ModuleError;
+use std::path::Path;
 
 /// Flags that the kernel reports, each with the options that clear it.
 const FLAGS: [(&str, &[&str]); 8] = [
@@ -46,6 +49,50 @@ pub(super) fn inactive_options<'a>(mounted: &ActiveMount, wanted: &'a str) -> Ve
         missing.push(option);
     }
     missing
+}
+
+/// Warns if the file system is mounted with restrictions that `line` does not have. They are not
+/// lifted, because the kernel makes a damaged file system read-only.
+///
+/// # Errors
+/// The mount table cannot be read.
+pub fn warn_about_undeclared_restrictions(
+    host: &mut Host,
+    line: &FstabEntry,
+) -> Result<(), ModuleError> {
+    let Some(mounted) = host.mounts().active_mount_at(Path::new(&line.path))? else {
+        return Ok(());
+    };
+    let restrictions = undeclared_restrictions(&mounted, &line.options);
+    if !restrictions.is_empty() {
+        let opposites: Vec<&str> =
+            restrictions.iter().map(|flag| flag.strip_prefix("no").unwrap_or("rw")).collect();
+        host.warn(format!(
+            "{} is mounted with `{}`, which `opts` does not ask for. To lift that, add `{}` to `opts`",
+            line.path,
+            restrictions.join(","),
+            opposites.join(",")
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the restrictions that are in force although `wanted` neither sets nor clears them.
+fn undeclared_restrictions(mounted: &ActiveMount, wanted: &str) -> Vec<&'static str> {
+    // A bind mount inherits these from its source, and the helper of a FUSE file system adds them.
+    let has_implicit_flags = mounted.fstype.starts_with("fuse")
+        || wanted.split(',').any(|option| matches!(option, "bind" | "rbind"));
+    let is_reported = |flag: &str| match flag {
+        "ro" => !READ_ONLY_TYPES.contains(&mounted.fstype.as_str()),
+        "nosuid" | "nodev" | "noexec" => !has_implicit_flags,
+        _ => false,
+    };
+    let is_undeclared = |(flag, opposites): &(&str, &[&str])| {
+        is_reported(flag)
+            && deciding_option(&mounted.options, flag, opposites) == Some(*flag)
+            && deciding_option(wanted, flag, opposites).is_none()
+    };
+    FLAGS.into_iter().filter(is_undeclared).map(|(flag, _)| flag).collect()
 }
 
 /// Returns an option for the root of a tmpfs that differs. A remount accepts these and ignores them.
@@ -102,6 +149,21 @@ mod tests {
         let mounted = ActiveMount { path, source, fstype, options };
         assert_eq!(ignored_by_remount(&mounted, "size=1m,mode=0755,uid=0"), None);
         assert_eq!(ignored_by_remount(&mounted, "mode=0755,gid=5"), Some("gid=5"));
+    }
+
+    #[test]
+    fn restrictions_that_nobody_declared() {
+        for (fstype, current, wanted, expected) in [
+            ("ext4", "ro,noexec,noatime", "defaults", "ro,noexec"),
+            ("ext4", "ro,nosuid,nodev,noexec", "ro,user", ""),
+            ("ext4", "ro,nosuid", "bind", "ro"),
+            ("fuse.sshfs", "rw,nosuid,nodev", "defaults", ""),
+            ("iso9660", "ro", "loop", ""),
+        ] {
+            let [path, source, fstype, options] = ["/mnt", "x", fstype, current].map(String::from);
+            let mounted = ActiveMount { path, source, fstype, options };
+            assert_eq!(undeclared_restrictions(&mounted, wanted).join(","), expected, "{current}");
+        }
     }
 
     #[test]

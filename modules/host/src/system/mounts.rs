@@ -2,7 +2,7 @@
 
 use super::devices::Device;
 use super::mount_options;
-use super::mount_table::is_mounted_elsewhere;
+use super::mount_table::{is_mounted_elsewhere, mount_points};
 use crate::files::edit::lines;
 use crate::files::edit::lines::Lines;
 use crate::files::encoding;
@@ -95,12 +95,12 @@ impl FstabEntry {
     }
 
     /// Returns true if this line describes the same mount as `wanted`. Swap has no mount point, so
-    /// it is matched by its source.
-    fn is_same_mount(&self, wanted: &FstabEntry) -> bool {
+    /// it is matched by its source. `aliases` are other names of the wanted mount point.
+    fn is_same_mount(&self, wanted: &FstabEntry, aliases: &[String]) -> bool {
         let path = |l: &FstabEntry| {
             if l.path == "/" { l.path.clone() } else { l.path.trim_end_matches('/').to_string() }
         };
-        path(self) == path(wanted)
+        (path(self) == path(wanted) || aliases.contains(&self.path))
             && (self.fstype != "swap" || wanted.source == "none" || self.has_same_source(wanted))
     }
 
@@ -164,14 +164,20 @@ pub fn parse_mountinfo(text: &str) -> Vec<ActiveMount> {
 
 /// Replaces the line for the same mount, or appends a new one. If `is_present` is false, removes it
 /// instead. Comments, blank lines and the lines of other mounts are preserved.
-fn edit_fstab(lines: &mut Lines, wanted: &FstabEntry, is_present: bool) -> Result<(), ModuleError> {
+fn edit_fstab(
+    lines: &mut Lines,
+    wanted: &FstabEntry,
+    aliases: &[String],
+    is_present: bool,
+) -> Result<(), ModuleError> {
     let (mut is_written, mut at) = (false, 0);
     while let Some(text) = lines.text(at) {
-        match FstabEntry::parse(text).filter(|line| line.is_same_mount(wanted)) {
+        match FstabEntry::parse(text).filter(|line| line.is_same_mount(wanted, aliases)) {
             None => at += 1,
             Some(found) if is_present && !is_written => {
                 // Leave an equivalent line as it is formatted.
-                if found != *wanted {
+                let path = if aliases.contains(&found.path) { &found.path } else { &wanted.path };
+                if found != (FstabEntry { path: path.clone(), ..wanted.clone() }) {
                     lines.set(at, &wanted.to_line()?)?;
                 }
                 (is_written, at) = (true, at + 1);
@@ -210,7 +216,26 @@ impl Mounts<'_> {
         wanted: &FstabEntry,
     ) -> Result<Option<FstabEntry>, ModuleError> {
         let text = encoding::decode_lossless(&self.host.files().read(fstab)?.unwrap_or_default());
-        Ok(text.lines().filter_map(FstabEntry::parse).find(|line| line.is_same_mount(wanted)))
+        let aliases = self.aliases_in_fstab(&text, &wanted.path);
+        let mut entries = text.lines().filter_map(FstabEntry::parse);
+        Ok(entries.find(|line| line.is_same_mount(wanted, &aliases)))
+    }
+
+    /// Returns the mount points in the `text` of fstab that are other names for `path`, as through
+    /// a symlink.
+    fn aliases_in_fstab(&mut self, text: &str, path: &str) -> Vec<String> {
+        let active = mount_points();
+        let mut resolve = |name: &str| {
+            let path = Path::new(name);
+            // An active mount point has no links, and inspecting it hangs if its server is down.
+            if !path.is_absolute() || active.iter().any(|mount| mount.path == path) {
+                return path.to_owned();
+            }
+            self.host.files().resolve_symlinks(path).unwrap_or_else(|_| path.to_owned())
+        };
+        let target = resolve(path);
+        let names = text.lines().filter_map(FstabEntry::parse).map(|line| line.path);
+        names.filter(|name| name.trim_end_matches('/') != path && resolve(name) == target).collect()
     }
 
     /// Adds or updates a line in fstab or, unless `is_present`, removes the lines for its mount.
@@ -228,7 +253,8 @@ impl Mounts<'_> {
         }
         let existing_lines = Lines::from_bytes(before.as_deref().unwrap_or_default());
         let mut after = existing_lines.clone();
-        edit_fstab(&mut after, line, is_present)?;
+        let text = encoding::decode_lossless(before.as_deref().unwrap_or_default());
+        edit_fstab(&mut after, line, &self.aliases_in_fstab(&text, &line.path), is_present)?;
         if after == existing_lines {
             return Ok((false, None));
         }
@@ -299,13 +325,7 @@ impl Mounts<'_> {
                 &format!("cannot unmount {}", line.path),
             )?;
         } else if let Some(current) = &current {
-            let remount_output = self.host.run_mutating(&Command::new([
-                "mount",
-                "-o",
-                &format!("remount,{}", line.options),
-                "--",
-                &line.path,
-            ]))?;
+            let remount_output = self.host.run_mutating(&remount_command(line, fstab))?;
             let Some(refusal) = remount_output.filter(|output| !output.success()) else {
                 self.store_prediction(line, true);
                 return Ok(());
@@ -579,6 +599,18 @@ impl Mounts<'_> {
     }
 }
 
+/// Returns the command that remounts `line`. `mount` adds the line's options to those in fstab or,
+/// if it finds no entry there, to those in force, which would keep options that the line has lost.
+fn remount_command(line: &FstabEntry, fstab: Option<&Path>) -> Command {
+    let mut command = Command::new(["mount"]);
+    if let Some(file) = fstab.filter(|file| *file != Path::new("/etc/fstab")) {
+        command.argv.extend(["-T".to_owned(), file.to_string_lossy().into_owned()]);
+    }
+    let options = format!("remount,{}", line.options);
+    command.argv.extend(["-o", &options, "--", &line.path].map(String::from));
+    command
+}
+
 /// Returns true if a mounted type matches the wanted one. The kernel reports different names for
 /// mount helpers and newer protocol versions.
 pub(super) fn matches_fs_type(mounted: &str, wanted: &str) -> bool {
@@ -598,7 +630,7 @@ mod tests {
 
     fn edit(text: &str, wanted: &FstabEntry, is_present: bool) -> String {
         let mut lines = Lines::parse(text);
-        super::edit_fstab(&mut lines, wanted, is_present).unwrap();
+        super::edit_fstab(&mut lines, wanted, &[], is_present).unwrap();
         lines.to_text()
     }
 

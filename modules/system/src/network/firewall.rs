@@ -4,6 +4,7 @@ use contract::{arguments, module};
 use host::Host;
 use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::firewall::{Backend, OpenPorts, PortAccess};
+use host::unstable::declare_without_firewall;
 use protocol::arguments::Arguments;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -85,6 +86,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("state", args.state.word())
         .with("backend", backend.map(Backend::name));
     let Some(backend) = backend else {
+        let (zone, open) = (args.zone.as_deref(), args.state == State::Present);
+        declare_without_firewall(host, &port_ranges, &port_rules, zone, open);
         let message = "no firewall runs on this host; every port is open";
         return Ok(outcome.with("msg", message).warn(message));
     };

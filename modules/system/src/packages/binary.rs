@@ -2,6 +2,7 @@
 
 mod format;
 mod new_program;
+mod provenance;
 mod version;
 
 use crate::files::archives::archive::{Archive, Kind, Member, Unpacked, unpack};
@@ -37,8 +38,9 @@ contract::arguments! {
         /// The expected checksum of the copied or downloaded file, as `ALGORITHM:HEX`, or as
         /// `ALGORITHM:URL` of a checksum file.
         checksum: Option<String>,
-        /// The exact version, with any suffix such as `-rc1`. If the installed program reports it,
-        /// nothing is copied or downloaded. Otherwise the new program must report it.
+        /// The exact version, with any suffix such as `-rc1`. The new program must report it. If
+        /// the installed program reports it, and is known to come from a file with the `checksum`,
+        /// if any, nothing is copied or downloaded.
         version: Option<String>,
         /// The arguments that make the program print its version.
         version_command: Vec<String> = vec!["--version".to_string()],
@@ -75,7 +77,8 @@ contract::module! {
     ],
     doc: "Installs a single program from a file or URL, extracting it from an archive if \
           necessary. The old program is replaced atomically, so running processes keep using the \
-          old file. The mode defaults to 0755.\n\n\
+          old file. A symlink at `path` is replaced too, unless it leads to the wanted program. The \
+          mode defaults to 0755.\n\n\
           Unless its mode is not executable, the file must be a program for the host's operating \
           system and processor, or a script that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
           it finds its shared libraries if the old program does. A plan never runs the new program.",
@@ -117,13 +120,23 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new()
         .with("path", path.display().to_string())
         .with("previous_version", previous_version);
-    if installed == Some(Reported::Wanted) {
-        host.files().converge(&path, &desired)?;
-        return final_outcome(args, host, &path, outcome);
-    }
-    if let Some((algorithm, url)) = checksum_list {
+    let has_version = installed == Some(Reported::Wanted);
+    let has_checksum = checksum.is_some() || checksum_list.is_some();
+    let mut is_current = has_version && (!has_checksum || provenance::is_noted(args, host, &path)?);
+    if !is_current && let Some((algorithm, url)) = checksum_list {
         let list = download(args, host, url)?;
         checksum = Checksum::from_list(algorithm, url, &list, source_label(args))?;
+    }
+    if has_version
+        && !is_current
+        && let Some(checksum) = &checksum
+    {
+        let program = host.files().read_large(&path)?;
+        is_current = program.is_some_and(|program| checksum.verify(&program, "").is_ok());
+    }
+    if is_current {
+        host.files().converge(&path, &desired)?;
+        return final_outcome(args, host, &path, outcome);
     }
     let bytes = read_source(args, host)?;
     if let Some(checksum) = &checksum {
@@ -132,9 +145,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map_err(|failure| host.defer_failure(failure))?;
     }
     let content = extract_program(args, host, bytes, &path)?;
-    let program = NewProgram { args, path: &path, content, desired };
+    let is_extracted = version.is_some()
+        && checksum.is_some_and(|checksum| checksum.verify(&content, "").is_err());
+    let mut program = NewProgram { args, path: &path, content, desired };
+    program.spare_link_target(host)?;
     program.check(host, version.as_ref(), installed)?;
     let backup_path = program.install(host)?;
+    if is_extracted {
+        provenance::write(args, host, &path)?;
+    }
     let outcome = host.with_backup_file(outcome, backup_path);
     final_outcome(args, host, &path, outcome)
 }
@@ -309,10 +328,11 @@ mod tests {
             &MODULE,
             json!({"path": "/scratch/tool", "_blob": blob, "member": "*/x"}),
         );
-        assert_eq!(
-            (harness.read("bin/z").as_deref(), harness.path("tool").is_symlink()),
-            (Some("#!/bin/sh\nx"), true)
-        );
+        assert_eq!(harness.read("bin/z").as_deref(), Some("#!/bin/sh\ny"));
+        assert_eq!(harness.read("tool").as_deref(), Some("#!/bin/sh\nx"));
+        std::os::unix::fs::symlink("bin/x", harness.path("alias")).expect("made");
+        harness.apply(&MODULE, json!({"path": "/scratch/alias", "_blob": blob, "member": "*/x"}));
+        assert!(harness.path("alias").is_symlink() && !harness.path("tool").is_symlink());
         assert!(
             harness
                 .expect_failure(&MODULE, json!({"path": "/scratch/q", "_blob": blob}))
@@ -360,6 +380,21 @@ mod tests {
         let odd =
             json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
         assert!(harness.expect_failure(&MODULE, odd).ends_with("reports version 1.10.0, not 3"));
+    }
+
+    #[test]
+    fn the_right_version_does_not_excuse_a_wrong_checksum() {
+        let (genuine, altered) = ("#!/bin/sh\necho 1.2\n", "#!/bin/sh\necho 1.2 # altered\n");
+        let server = Server::start(&[("/tool", "200 OK", genuine)]);
+        let args = |digest: &str| json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.2", "checksum": format!("sha256:{digest}")});
+        let mut harness = ModuleHarness::new();
+        harness.install_program("tool", altered);
+        let digest = host::formats::digest::hex("sha256", genuine.as_bytes()).unwrap();
+        harness.assert_converges(&MODULE, args(&digest));
+        assert_eq!(harness.read("tool").as_deref(), Some(genuine));
+        // The plan and the first apply download, the second apply does not.
+        assert_eq!(server.requests().len(), 2);
+        assert!(harness.expect_failure(&MODULE, args(&"0".repeat(64))).contains("did not match"));
     }
 
     #[test]

@@ -1,16 +1,19 @@
 //! The `systemd_unit` module: manages a unit file together with the running unit.
 
 mod render;
+mod startable;
 
 use crate::services::systemd::ManagerScope;
 use contract::{arguments, module};
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
+use host::unstable::UnitInputs;
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Map;
 use render::render_unit;
+use startable::{require_accounts, require_environment_files, require_program};
 use std::path::{Path, PathBuf};
 
 /// Where systemd looks for a program that a unit names without a path.
@@ -50,7 +53,8 @@ arguments! {
         restart_on_change: bool = true,
         /// Paths that trigger a restart if they have changed since the unit started. Directories
         /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
-        /// to an interpreter. A path that is deleted or mounted over does not count as changed.
+        /// to an interpreter. Deleting a path or mounting over it counts as a change if an earlier
+        /// apply has seen the path.
         watch: Option<Vec<String>>,
         /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
         /// `~/.config/systemd/user` for a user unit.
@@ -72,7 +76,8 @@ module! {
           changes. A running unit is restarted if its file, its program or a watched path has \
           changed since it started, even if an earlier apply was interrupted.\n\n\
           The host's `systemd-analyze verify` checks the file before it is written, also in a plan. \
-          The task fails if systemd would ignore a line or refuse the unit.\n\n\
+          The task fails if systemd would ignore a line or refuse the unit. It also fails, and leaves a \
+          running service alone, if a restart would fail for lack of its program, user or group.\n\n\
           A service that the task starts must stay up for three seconds. If it crashes once, it must \
           then stay up for ten. A service that is found crash-looping is restarted and checked in \
           the same way. Repeated exits that are further apart cause a warning, and so does a service \
@@ -95,6 +100,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         return remove_unit(&name, scope, file, host);
     }
+    if host.files().resolve_symlinks(&file).is_ok_and(|target| target == Path::new("/dev/null")) {
+        let failure = Failure::new(format!("{name} is masked, so its file cannot be written"));
+        return Err(failure
+            .hint("unmask it first, with `masked: false` in a `systemd` task")
+            .into());
+    }
     let content = render_unit(args)?;
     let installed = match host.files().read(&file) {
         // The file is written whatever an earlier task leaves there.
@@ -109,7 +120,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         install_section(&String::from_utf8_lossy(&installed)) != install_section(&content)
     }) && host.units(scope).observe(&name)?.enabled() == Some(true);
     let desired = DesiredPath {
-        entry: Some(Entry::File(Content::of(content.into_bytes()))),
+        entry: Some(Entry::File(Content::of(content.clone().into_bytes()))),
         mode: Some(args.mode.clone().unwrap_or(default_mode)),
         ..DesiredPath::default()
     };
@@ -135,9 +146,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut run = match args.state {
         State::Started if unit.is_running() && args.restart_on_change => {
-            match changed_since_start(args, &unit, file_changed, file.clone(), scope, host)? {
-                Some(_) => RunState::Restarted,
-                None => RunState::Started,
+            if file_changed || has_changed_since_start(args, &name, &unit, &file, host)? {
+                RunState::Restarted
+            } else {
+                RunState::Started
             }
         }
         State::Started | State::Absent => RunState::Started,
@@ -145,6 +157,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Restarted => RunState::Restarted,
         State::Reloaded => RunState::Reloaded,
     };
+    if run == RunState::Restarted && !file_changed {
+        let settings = with_drop_ins(&content, &file, &unit, host);
+        require_program(&name, &settings, &unit, host)?;
+        require_accounts(&name, &settings, &unit, scope, host)?;
+        require_environment_files(&name, &settings, &unit, host)?;
+    }
+    let is_current = !unit.is_running() || restarts_if_changed(args);
     if matches!(run, RunState::Started | RunState::Reloaded)
         && host.units(scope).is_crash_looping(&name, &unit)?
     {
@@ -159,12 +178,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         masked: None,
         ..DesiredUnit::default()
     };
+    let found = unit;
     let mut unit = host.units(scope).converge(&name, &desired)?.unit;
     if restarts_afresh {
         host.units(scope).restart_afresh(&name, &mut unit)?;
     }
     if run != RunState::Stopped && host.has_changes() {
         host.units(scope).require_stable(&name, &mut unit)?;
+    }
+    if host.is_live() && run != RunState::Stopped && (is_current || run == RunState::Restarted) {
+        let running = if host.has_changes() { host.units(scope).observe(&name)? } else { found };
+        inputs(args, &name, &running, &file, host).record(host, &running)?;
     }
     Ok(Outcome::new()
         .with("name", name)
@@ -190,22 +214,56 @@ fn check_file(
     }
     let scope = args.scope.to_scope();
     host.units(scope).verify_file(name, file, content, is_new)?;
-    if is_new
-        && installed.is_some()
-        && args.state != State::Stopped
-        && host.is_live()
-        && let Some(program) = required_program(content)
-        && host.files().stat_followed(program)?.is_none()
-        && host.units(scope).observe(name)?.property("SubState") == "running"
-    {
-        return Err(Failure::new(format!(
-            "{} does not exist, so the running {name} keeps its unit file",
-            program.display()
-        ))
-        .hint("correct `ExecStart`, or install the program in an earlier task")
-        .into());
+    if !is_new || args.state == State::Stopped {
+        return Ok(());
+    }
+    let unit = match host.units(scope).observe(name) {
+        // The unit does not exist yet.
+        Err(ModuleError::Unknown(_)) => return Ok(()),
+        unit => unit?,
+    };
+    let settings = with_drop_ins(content, file, &unit, host);
+    require_program(name, &settings, &unit, host)?;
+    if restarts_if_changed(args) {
+        require_accounts(name, &settings, &unit, scope, host)?;
     }
     Ok(())
+}
+
+fn restarts_if_changed(args: &Args) -> bool {
+    args.state == State::Restarted || args.state == State::Started && args.restart_on_change
+}
+
+/// Returns the unit's drop-ins in the order in which they apply, with those beside its file that
+/// systemd has not loaded yet.
+fn drop_ins(file: &Path, unit: &Unit, host: &mut Host) -> Vec<PathBuf> {
+    let mut directory = file.as_os_str().to_owned();
+    directory.push(".d");
+    let directory = PathBuf::from(directory);
+    // systemd ignores a directory that it cannot list.
+    let names = host.files().entry_names(&directory).ok().flatten().unwrap_or_default();
+    let names = names.into_iter().filter(|name| {
+        let name = name.to_string_lossy();
+        name.ends_with(".conf") && !name.starts_with('.')
+    });
+    let loaded = unit.property("DropInPaths").split_whitespace().map(PathBuf::from);
+    let mut paths: Vec<PathBuf> = loaded.chain(names.map(|name| directory.join(name))).collect();
+    paths.sort_by(|a, b| a.file_name().cmp(&b.file_name()));
+    paths.dedup();
+    paths
+}
+
+/// Returns the unit file's `content`, followed by that of its drop-ins.
+fn with_drop_ins(content: &str, file: &Path, unit: &Unit, host: &mut Host) -> String {
+    let mut settings = content.to_owned();
+    for path in drop_ins(file, unit, host) {
+        // A drop-in may be masked by a link to /dev/null, or be unknown in a plan.
+        if let Ok(Some(text)) = host.files().read(&path) {
+            settings.push('\n');
+            settings.push_str(&String::from_utf8_lossy(&text));
+        }
+    }
+    settings
 }
 
 /// In an apply, fails if systemd has loaded the unit from another file, which takes precedence.
@@ -228,21 +286,6 @@ fn install_section(content: &str) -> Vec<&str> {
     lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';'])).collect()
 }
 
-/// Returns the program in `ExecStart`, if it must exist at that path before the unit starts.
-fn required_program(content: &str) -> Option<&Path> {
-    /// Prefixes of the settings that can create a program or make it appear at another path.
-    const PROVIDERS: [&str; 6] =
-        ["ExecStartPre", "Root", "Bind", "Extension", "MountImages", "RequiresMountsFor"];
-    let mut lines = content.lines().map(str::trim);
-    if lines.clone().any(|line| PROVIDERS.iter().any(|setting| line.starts_with(setting))) {
-        return None;
-    }
-    let program =
-        lines.find_map(|line| line.strip_prefix("ExecStart="))?.split_whitespace().next()?;
-    (program.starts_with('/') && !program.contains(['%', '\\', '"', '\'']))
-        .then(|| Path::new(program))
-}
-
 /// Returns the directory for the unit file: `path`, or the default of the scope.
 fn unit_directory(args: &Args, host: &Host) -> PathBuf {
     let default = match args.scope {
@@ -253,24 +296,35 @@ fn unit_directory(args: &Args, host: &Host) -> PathBuf {
     host.expand_home(args.path.as_deref().unwrap_or(default))
 }
 
-/// Returns a path that changed since the unit started: its file, a drop-in, its program or a
-/// watched path. `None` means that no restart is needed.
-fn changed_since_start(
+/// Returns true if the unit's file, a drop-in, its program or a watched path has changed since the
+/// unit started.
+fn has_changed_since_start(
     args: &Args,
+    name: &str,
     unit: &Unit,
-    file_changed: bool,
-    file: PathBuf,
-    scope: Scope,
+    file: &Path,
     host: &mut Host,
-) -> Result<Option<PathBuf>, ModuleError> {
-    if file_changed {
-        return Ok(Some(file));
-    }
-    let mut paths = vec![file];
-    paths.extend(unit.property("DropInPaths").split_whitespace().map(PathBuf::from));
+) -> Result<bool, ModuleError> {
+    let inputs = inputs(args, name, unit, file, host);
+    let paths = [inputs.paths.as_slice(), &inputs.drop_ins].concat();
+    Ok(host.units(inputs.scope).file_changed_since_start(unit, &paths)?.is_some()
+        || inputs.find_replaced(host, unit)?.is_some())
+}
+
+/// Returns the paths whose changes restart the unit.
+fn inputs<'a>(
+    args: &Args,
+    name: &'a str,
+    unit: &Unit,
+    file: &Path,
+    host: &mut Host,
+) -> UnitInputs<'a> {
+    let mut paths = vec![file.to_owned()];
     for program in unit.exec_paths() {
         if program.starts_with('/') {
-            paths.push(program.into());
+            // A service whose program was deleted would not start again.
+            let is_missing = matches!(host.files().stat_followed(Path::new(program)), Ok(None));
+            paths.extend((!is_missing).then(|| PathBuf::from(program)));
             continue;
         }
         for candidate in PROGRAM_DIRECTORIES.map(|directory| Path::new(directory).join(program)) {
@@ -281,7 +335,7 @@ fn changed_since_start(
         }
     }
     paths.extend(args.watch.iter().flatten().map(|p| host.expand_home(p)));
-    host.units(scope).file_changed_since_start(unit, &paths)
+    UnitInputs { scope: args.scope.to_scope(), name, drop_ins: drop_ins(file, unit, host), paths }
 }
 
 /// Stops and disables the unit, deletes its file and has systemd forget it.
@@ -306,6 +360,7 @@ fn remove_unit(
     {
         host.units(scope).unload_removed_unit(name)?;
     }
+    UnitInputs::forget(host, scope, name);
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())

@@ -4,6 +4,7 @@ use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry};
 use host::system::mounts::FstabEntry;
+use host::unstable::warn_about_undeclared_restrictions;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -25,7 +26,8 @@ arguments! {
         src: Option<String>,
         /// File system type.
         fstype: Option<String>,
-        /// Comma-separated mount options.
+        /// Comma-separated mount options. If the fstab entry is unchanged, a restriction that is in
+        /// force but not listed, such as `ro`, stays and causes a warning. List `rw` to lift it.
         opts: Option<String>,
         /// The fstab field that selects the file system for `dump` backups.
         dump: String = "0".to_string(),
@@ -96,6 +98,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let backup = result?;
     exists?;
+    if matches!(args.state, State::Mounted | State::Ephemeral) {
+        warn_about_undeclared_restrictions(host, &entry)?;
+    }
     Ok(outcome(args, &entry, backup, host))
 }
 

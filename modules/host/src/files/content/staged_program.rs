@@ -33,7 +33,7 @@ impl Files<'_> {
         destination: &Path,
         content: &[u8],
     ) -> Result<StagedProgram, ModuleError> {
-        let destination = self.resolve_symlinks(destination)?;
+        let destination = self.resolve_recording_links(destination, false, &mut Vec::new())?;
         let directory = PrivateDirectory::for_programs()?;
         let mut path = directory.path().to_path_buf();
         let levels: Vec<&Path> = destination.ancestors().take(2).collect();

@@ -199,7 +199,7 @@ impl Units<'_> {
             ("generated" | "", _) | (_, Scope::Global)
                 if self.host.planned_state(KIND, &self.overlay_key(name)).is_none() =>
             {
-                Some(self.query_systemctl(&["is-enabled", name])?.success())
+                self.query_enabled(name, unit)?
             }
             ("indirect", _) => Some(self.are_also_units_enabled(name)?),
             _ => unit.enabled(),
@@ -234,6 +234,19 @@ impl Units<'_> {
             return Err(not_converged_error(name, "enabled", enabled));
         }
         Ok(())
+    }
+
+    /// Asks `systemctl is-enabled`, which also succeeds for a unit that can be neither enabled nor
+    /// disabled. Returns `None` for such a unit.
+    fn query_enabled(&mut self, name: &str, unit: &Unit) -> Result<Option<bool>, ModuleError> {
+        let output = self.query_systemctl(&["is-enabled", name])?;
+        Ok(match output.stdout_text().lines().last().unwrap_or_default().trim() {
+            "static" | "generated" | "transient" => None,
+            "indirect" => Some(self.are_also_units_enabled(name)?),
+            // Only the plan has written the unit's file.
+            "" | "not-found" if unit.property("UnitFileState") == "static" => None,
+            _ => Some(output.success()),
+        })
     }
 
     /// Removes the links that would enable a masked unit again as soon as it is unmasked.
@@ -297,10 +310,11 @@ impl Units<'_> {
         let Some(run) = desired.run.filter(|_| unit.property("ActiveState") != "unknown") else {
             return Ok(());
         };
-        let before = if unit.property("ActiveState").is_empty() {
-            "inactive"
-        } else {
-            unit.property("ActiveState")
+        let before = match unit.property("ActiveState") {
+            "" => "inactive",
+            // A crash-looping service alternates between the two, and a saved plan must hold in both.
+            "activating" => "active",
+            state => state,
         }
         .to_string();
         let (verb, after) = match run {

@@ -4,6 +4,7 @@
 mod aliases;
 mod converge;
 mod dbus;
+pub(crate) mod inputs;
 mod reload;
 mod show;
 mod stability;
@@ -77,6 +78,8 @@ pub struct Units<'a> {
 
 /// The overlay's kind for units.
 const KIND: &str = "unit";
+/// How many levels of a watched directory are searched.
+const MAX_WATCH_DEPTH: u32 = 16;
 
 impl Host {
     /// Returns a handle for managing systemd units.
@@ -322,16 +325,7 @@ impl Units<'_> {
         unit: &Unit,
         files: &[PathBuf],
     ) -> Result<Option<PathBuf>, ModuleError> {
-        let Some(started) = unit.started_at().filter(|_| unit.is_running()) else {
-            return Ok(None);
-        };
-        let clock = |id| {
-            let t = rustix::time::clock_gettime(id);
-            t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
-        };
-        let (now, uptime) =
-            (clock(rustix::time::ClockId::Realtime), clock(rustix::time::ClockId::Monotonic));
-        let started = now - uptime + started as f64 / 1e6;
+        let Some((started, now)) = running_period(unit) else { return Ok(None) };
         for file in files {
             if self.changed_between(file, started, now, 0)?
                 || self.is_redirected_between(file, started, now)?
@@ -341,6 +335,14 @@ impl Units<'_> {
         }
         for file in files.iter().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
             let resolved = self.host.files().resolve_symlinks(file)?;
+            // Deleting an entry changes its directory.
+            let is_deleted_entry = |path: &Path| {
+                path != resolved && path.starts_with(&resolved) && path.symlink_metadata().is_ok()
+            };
+            let mut nodes = self.host.overlay.nodes.iter();
+            if nodes.any(|(path, node)| node.is_none() && is_deleted_entry(path)) {
+                return Ok(Some(file.clone()));
+            }
             let mut unknown = self.host.overlay.unknown_content.iter();
             if let Some((_, cause)) = unknown.find(|(path, _)| path.starts_with(&resolved)) {
                 return Err(ModuleError::Unknown(format!("{} ({cause})", file.display())));
@@ -389,7 +391,7 @@ impl Units<'_> {
             if (from..=to).contains(&stat.times.2) {
                 return Ok(true);
             }
-            if stat.kind == crate::files::FileKind::Directory && depth < 16 {
+            if stat.kind == crate::files::FileKind::Directory && depth < MAX_WATCH_DEPTH {
                 for name in self.host.files().entry_names(path)?.unwrap_or_default() {
                     if self.changed_between(&path.join(name), from, to, depth + 1)? {
                         return Ok(true);
@@ -561,6 +563,18 @@ impl Units<'_> {
         }
         command
     }
+}
+
+/// Returns the Unix times of a running unit's start and of now.
+fn running_period(unit: &Unit) -> Option<(f64, f64)> {
+    let started = unit.started_at().filter(|_| unit.is_running())?;
+    let clock = |id| {
+        let t = rustix::time::clock_gettime(id);
+        t.tv_sec as f64 + t.tv_nsec as f64 / 1e9
+    };
+    let (now, uptime) =
+        (clock(rustix::time::ClockId::Realtime), clock(rustix::time::ClockId::Monotonic));
+    Some((now - uptime + started as f64 / 1e6, now))
 }
 
 /// Returns the unit's own name if `name` is only an alias of it.

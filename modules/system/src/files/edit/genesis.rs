@@ -59,6 +59,7 @@ contract::module! {
               parts: \"{{ groups['chain'] | map('extract', hostvars, ['part', 'own']) | list }}\"\n    \
               key: pub_key.value\n\
           ```\n\n\
+          Both tasks need every node, so do not run them with `--limit` or `serial`.\n\n\
           If a node is initialised again, its new genesis replaces the saved copy. An edit to a merged file is undone, unless it removes \
           the node's own items, which is an error. With a single node, an edit counts as a new genesis.\n\n\
           Numbers keep every digit. `own` holds integers of any size, but fractions only as floats. If that would round a fraction, the \
@@ -367,6 +368,17 @@ mod tests {
             harness.write("g", edited);
             let own = json!({"path": "/scratch/g", "state": "own"});
             assert!(harness.expect_failure(&MODULE, own).contains("may be out of date"));
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_missing_from_the_parts_causes_a_warning() {
+        for (names, is_missing) in [(["mine", "z"], false), (["y", "z"], true)] {
+            let mut harness = ModuleHarness::new();
+            harness.write("g", part("mine").to_string());
+            harness.apply(&MODULE, json!({"path": "/scratch/g", "parts": names.map(part)}));
+            let warnings = harness.host.take_warnings().concat();
+            assert_eq!(warnings.contains("missing from `parts`"), is_missing, "{warnings}");
         }
     }
 

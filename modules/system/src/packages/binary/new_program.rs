@@ -22,6 +22,27 @@ pub(super) struct NewProgram<'a> {
 }
 
 impl NewProgram<'_> {
+    /// Arranges for a symlink at the destination to be replaced, unless it leads to this program.
+    /// Its target may belong to a package or to another release.
+    pub(super) fn spare_link_target(&mut self, host: &mut Host) -> Result<(), ModuleError> {
+        let Some(target) = host.files().stat(self.path)?.and_then(|stat| stat.target) else {
+            return Ok(());
+        };
+        let old = host.files().stat_followed(self.path)?;
+        if old.is_some_and(|old| old.kind == FileKind::File)
+            && host.files().read_large(self.path)?.as_ref() == Some(&self.content)
+        {
+            return Ok(());
+        }
+        self.desired.follow = false;
+        host.warn(format!(
+            "the program replaces the symlink {}. To replace its target {} instead, set `path` to that",
+            self.path.display(),
+            target.display()
+        ));
+        Ok(())
+    }
+
     /// Writes the program, and returns the path of the backup, if any.
     pub(super) fn install(&self, host: &mut Host) -> Result<Option<PathBuf>, ModuleError> {
         crate::files::edit::lineinfile::create_parents(host, self.path)?;

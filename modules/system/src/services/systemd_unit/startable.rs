@@ -1,0 +1,108 @@
+//! Checks that a running service could start again, before a restart stops it. `settings` is the
+//! text of the unit file and its drop-ins.
+
+use host::Host;
+use host::services::systemd::{Scope, Unit};
+use protocol::outcome::{Failure, ModuleError};
+use std::path::Path;
+
+/// Prefixes of the settings that can create a file or account, or make it appear elsewhere.
+const PROVIDERS: [&str; 6] =
+    ["ExecStartPre", "Root", "Bind", "Extension", "MountImages", "RequiresMountsFor"];
+
+/// In an apply, fails if the program in `ExecStart` does not exist.
+pub(super) fn require_program(
+    name: &str,
+    settings: &str,
+    unit: &Unit,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let program = last_value(settings, "ExecStart").and_then(|line| line.split_whitespace().next());
+    if let Some(program) = program.filter(|program| program.starts_with('/') && is_literal(program))
+        && host.is_live()
+        && is_checked(settings, unit)
+        && host.files().stat_followed(Path::new(program))?.is_none()
+    {
+        let hint = "correct `ExecStart`, or install the program in an earlier task";
+        return Err(missing(program, name).hint(hint).into());
+    }
+    Ok(())
+}
+
+/// Fails if the service's user or one of its groups does not exist.
+pub(super) fn require_accounts(
+    name: &str,
+    settings: &str,
+    unit: &Unit,
+    scope: Scope,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let is_dynamic = last_value(settings, "DynamicUser").is_some_and(|value| {
+        !["", "0", "no", "n", "false", "f", "off"].contains(&value.to_lowercase().as_str())
+    });
+    if scope != Scope::System || is_dynamic || !is_checked(settings, unit) {
+        return Ok(());
+    }
+    for (setting, kind) in [("User", "user"), ("Group", "group"), ("SupplementaryGroups", "group")]
+    {
+        let accounts = last_value(settings, setting).into_iter().flat_map(str::split_whitespace);
+        for account in accounts.filter(|account| is_literal(account)) {
+            let mut lookup = host.account_lookup();
+            // In a plan, these allow for an account that an earlier task may create.
+            let id = match kind {
+                "user" => lookup.require_uid(account),
+                _ => lookup.require_gid(account),
+            };
+            if matches!(id, Err(ModuleError::Failed(_))) {
+                let hint = format!("correct `{setting}`, or create the {kind} in an earlier task");
+                return Err(missing(&format!("the {kind} {account}"), name).hint(hint).into());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Fails if an `EnvironmentFile` that is not optional does not exist.
+pub(super) fn require_environment_files(
+    name: &str,
+    settings: &str,
+    unit: &Unit,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    if !is_checked(settings, unit) {
+        return Ok(());
+    }
+    let files = unit.property("EnvironmentFiles").lines();
+    for file in files.filter_map(|line| line.strip_suffix(" (ignore_errors=no)")) {
+        // A drop-in that a plan deletes is still loaded.
+        if is_literal(file)
+            && settings.contains(file)
+            && matches!(host.files().stat_followed(Path::new(file)), Ok(None))
+        {
+            let hint = "restore the file, or make it optional with a `-` before its path";
+            return Err(host.defer_failure(missing(file, name).hint(hint)));
+        }
+    }
+    Ok(())
+}
+
+fn missing(what: &str, name: &str) -> Failure {
+    Failure::new(format!("{what} does not exist, so the running {name} is left as it is"))
+}
+
+/// Returns true if the service is running, and its own settings cannot provide what is missing.
+fn is_checked(settings: &str, unit: &Unit) -> bool {
+    let provides = |line: &str| PROVIDERS.iter().any(|setting| line.trim().starts_with(setting));
+    unit.property("SubState") == "running" && !settings.lines().any(provides)
+}
+
+/// Returns false if systemd may expand or unquote the word.
+fn is_literal(word: &str) -> bool {
+    !word.contains(['%', '\\', '"', '\'', '*', '?', '['])
+}
+
+/// Returns the value that is assigned to a setting last.
+fn last_value<'a>(settings: &'a str, name: &str) -> Option<&'a str> {
+    let mut assignments = settings.lines().rev().filter_map(|line| line.split_once('='));
+    assignments.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+}
