@@ -552,6 +552,8 @@ fn a_missing_variable_of_another_host_names_the_host() {
         format_error(&e),
         "Undefined: `hostvars['bb']` has no variable `addres`\nat site.yaml:1:19\nhint: did you mean `address`?"
     );
+    let e = render_template("{{ hostvars['bb'].part }}", &scope).unwrap_err();
+    assert!(format_error(&e).contains("`--limit`"), "{}", format_error(&e));
     let e = render_template("{{ hostvars[who].x }}", &scope).unwrap_err();
     assert_eq!(format_error(&e), "Undefined: `who` is undefined\nat site.yaml:1:13");
 }

@@ -335,9 +335,20 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
                 "variable" => no_attribute_message("HostVarsVars", &miss.key),
                 _ => no_attribute_message("dict", &miss.key),
             };
-            Diagnostic::new(Kind::Undefined, format!("{owner} has no {entry_noun} `{}`", miss.key))
-                .with_ansible_message(ansible_message)
-                .suggest_similar(&miss.key, candidates)
+            let message = format!("{owner} has no {entry_noun} `{}`", miss.key);
+            let error =
+                Diagnostic::new(Kind::Undefined, message).with_ansible_message(ansible_message);
+            let is_typo = |name: &String| protocol::arguments::is_single_typo(&miss.key, name);
+            if entry_noun != "variable"
+                || !owner.starts_with("`hostvars")
+                || names.iter().any(is_typo)
+            {
+                return error.suggest_similar(&miss.key, candidates);
+            }
+            // `vars` resembles many short names, but is never what was meant.
+            error.suggest_similar(&miss.key, candidates.filter(|name| *name != "vars")).hint(
+                "a host has facts and registered results only after it has run their task. Check that it has not failed, and that `--limit` or `serial` does not leave it out",
+            )
         }
     }
 }
