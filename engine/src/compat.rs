@@ -1,9 +1,12 @@
-//! Deprecated paths that released versions exported. They exist only so that other programs keep
+//! The paths that released versions exported. They exist only so that other programs keep
 //! compiling: do not use them here.
 //!
-//! Each submodule is re-exported by the module that it is named after.
+//! `exports` has the current paths of the internal crates' items. This file has deprecated paths.
+//! Each of its inline modules is re-exported by the module that it is named after.
 
-pub use run::graph::scheduler as schedule;
+pub(crate) mod exports;
+
+pub use crate::graph::scheduler as schedule;
 
 pub(crate) mod check {
     pub use crate::check::Severity as Weight;

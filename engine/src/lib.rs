@@ -1,7 +1,8 @@
 //! The controller: reads inventories and playbooks, plans and applies them through agents on the
 //! hosts, and reports the results.
 //!
-//! This crate contains the command line. Everything else is re-exported from internal crates.
+//! This crate contains the command line. Everything else is re-exported by name from internal
+//! crates. `docs/versioning.md` defines the stable API.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -10,10 +11,9 @@ pub mod check;
 pub mod cli;
 mod compat;
 
-pub use galaxy as install;
-pub use plan::event;
-pub use run::{apply, graph, vars};
-pub use {inventory, plan, playbook, remote, report, transport};
+pub use crate::compat::exports::{
+    apply, event, graph, install, inventory, plan, playbook, remote, report, transport, vars,
+};
 
 #[doc(hidden)]
 pub use crate::compat::*;

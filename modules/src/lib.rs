@@ -1,5 +1,5 @@
 //! The registry of all modules, and the agent that runs them on a host. The modules themselves are
-//! in internal crates, and are re-exported here by subject.
+//! in internal crates. The released ones are re-exported here, by subject.
 #![cfg_attr(
     test,
     expect(
@@ -15,16 +15,17 @@ pub mod registry;
 #[cfg(test)]
 mod tests;
 
-pub use ::system::{
-    accounts, commands, facts, files, network, packages, selinux, services, settings as system,
-    source_control, storage, web,
+pub use crate::compat::exports::{
+    accounts, certificates, commands, containers, databases, facts, files, network, packages,
+    selinux, services, shared_arguments, source_control, storage, system, web,
 };
-// The `arguments!` macro refers to this crate.
+// The `arguments!` macro refers to this module.
 #[doc(hidden)]
-pub use contract;
-pub use contract::{module, shared_arguments};
+pub use crate::compat::exports::contract;
+pub use crate::compat::exports::contract::module;
+// These crates are public themselves.
+pub use host;
 pub use protocol::{self, choices};
-pub use {certificates, containers, databases, host};
 
 #[doc(hidden)]
 pub use crate::compat::*;

@@ -8,7 +8,7 @@ use protocol::outcome::{ModuleError, Outcome};
 use std::path::PathBuf;
 
 arguments! {
-    pub struct Args {
+    struct Args {
         /// The message. A trailing newline is added.
         text: String,
         /// The file to write the message to.

@@ -10,7 +10,6 @@
 )]
 
 pub mod accounts;
-mod added_arguments;
 pub mod commands;
 mod compat;
 pub mod facts;

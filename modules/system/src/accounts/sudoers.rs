@@ -1,7 +1,6 @@
 //! The `sudoers` module: manages sudo rules, one file per rule.
 
-use crate::added_arguments::module_with_added_arguments;
-use contract::arguments;
+use contract::{arguments, module};
 use host::Host;
 use host::files::edit::lines::{invalid_value_error, require_single_line};
 use host::files::{Content, DesiredPath, Entry, Mode};
@@ -13,7 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! { pub enum Validation { Absent = "absent", Detect = "detect", Required = "required" } }
 
 arguments! {
-    pub struct Args {
+    struct Args {
         /// The name of the rule, which is also its file name.
         name: String,
         /// Whether the rule should exist.
@@ -39,17 +38,12 @@ arguments! {
         /// When to check the rule with `visudo` before writing it: never (`absent`), if `visudo` is
         /// installed (`detect`), or always (`required`).
         validation: Validation = Validation::Detect,
-    }
-}
-
-arguments! {
-    struct AddedArgs {
         /// `Defaults` settings for the rule's user or group, such as `!requiretty`.
         defaults: Vec<String> = Vec::new(),
     }
 }
 
-module_with_added_arguments! {
+module! {
     name: "sudoers", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
@@ -62,7 +56,7 @@ module_with_added_arguments! {
     ],
 }
 
-fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let file = args.sudoers_path.join(&args.name);
     if args.name.is_empty() || args.name.contains('/') {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a file", args.name)));
@@ -74,7 +68,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         )?;
         return Ok(Outcome::new());
     }
-    let rule = format_rule(args, &added.defaults)?;
+    let rule = format_rule(args)?;
     let has_visudo = host.has_program("visudo");
     if !has_visudo && args.validation == Validation::Required {
         return Err(host.missing_program_error("visudo", "install the package `sudo`"));
@@ -106,7 +100,7 @@ fn ignored_file_warning(file: &Path) -> String {
 }
 
 /// Formats the rule as a sudoers line, after one line for each of `defaults`.
-fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> {
+fn format_rule(args: &Args) -> Result<String, ModuleError> {
     // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let validate_names = |text: &str| -> Result<(), ModuleError> {
         let text = require_single_line(text)?.replace("\\\\", "").replace(", ", ",");
@@ -149,7 +143,7 @@ fn format_rule(args: &Args, defaults: &[String]) -> Result<String, ModuleError> 
     let tags = [(args.noexec, "NOEXEC:"), (args.nopassword, "NOPASSWD:"), (args.setenv, "SETENV:")];
     let tags: String = tags.into_iter().filter(|(on, _)| *on).map(|(_, tag)| tag).collect();
     let mut settings = String::new();
-    for setting in defaults {
+    for setting in &args.defaults {
         settings += &format!("Defaults:{principal} {}\n", require_single_line(setting)?);
     }
     Ok(format!(

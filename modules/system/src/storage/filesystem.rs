@@ -2,8 +2,7 @@
 
 mod uuid;
 
-use crate::added_arguments::module_with_added_arguments;
-use contract::arguments;
+use contract::{arguments, module};
 use host::files::FileKind;
 use host::overlay::creators::HostObject;
 use host::system::devices::{describe_signatures, is_partition_table};
@@ -18,7 +17,7 @@ use std::path::Path;
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
-    pub struct Args {
+    struct Args {
         @no_leading_dash ["dev", "fstype"];
         /// Path of the block device or image file.
         dev ["device"]: String,
@@ -36,18 +35,13 @@ arguments! {
         /// UUID of the file system, which is also set on an existing one. `random`, `time` and
         /// `generate` assign a new UUID on every run.
         uuid: Option<String>,
-    }
-}
-
-arguments! {
-    struct AddedArgs {
         /// The lock table of a new `gfs2` file system, as `CLUSTER:LOCKSPACE`, unless `opts` sets
         /// one. Ignored for other types; set their label in `opts`.
         label: Option<String>,
     }
 }
 
-module_with_added_arguments! {
+module! {
     name: "filesystem", collection: "community.general", aliases: [], effects: World,
     doc: "Creates a file system on a block device. Existing content is overwritten only with \
           `force`, whether it is another file system, a partition table, or a member of a RAID, \
@@ -55,7 +49,7 @@ module_with_added_arguments! {
     examples: [r#"{"dev": "/dev/sdb1", "fstype": "ext4"}"#, r#"{"dev": "/dev/sdb1", "state": "absent"}"#],
 }
 
-fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.files().stat_followed(Path::new(&args.dev))?.is_none()
         && !host.is_planned_device(&args.dev)
     {
@@ -98,7 +92,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         ));
     }
     let mut command = mkfs_command(args, kind, current != Value::Null)?;
-    if let Some(label) = added.label.as_deref().filter(|_| kind == "gfs2") {
+    if let Some(label) = args.label.as_deref().filter(|_| kind == "gfs2") {
         add_lock_table(&mut command, label);
     }
     // Check for the tool before wiping anything.

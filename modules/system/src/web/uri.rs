@@ -1,6 +1,5 @@
 //! The `uri` module: sends HTTP requests.
 
-use crate::added_arguments::module_with_added_arguments;
 use crate::web::get_url::{MAX_DOWNLOAD_TIME, file_name, http_date};
 use base64::Engine;
 use host::Host;
@@ -29,7 +28,7 @@ protocol::choices! {
 }
 
 contract::arguments! {
-    pub struct Args {
+    struct Args {
         /// URL to request.
         url: String,
         /// HTTP method. Methods other than `GET`, `HEAD` and `OPTIONS` are sent only during apply,
@@ -90,6 +89,9 @@ contract::arguments! {
         /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
         /// another host, or from `https` to `http`.
         unredirected_headers: Vec<String> = Vec::new(),
+        /// Path of a Unix socket to send the request through, instead of connecting to the URL's
+        /// host.
+        unix_socket: Option<PathBuf>,
         /// Internal: the content of `src`, set by the controller.
         blob as "_blob": Option<String>,
         /// Internal: the file name of `src`, set by the controller.
@@ -97,15 +99,7 @@ contract::arguments! {
     } with file attributes
 }
 
-contract::arguments! {
-    struct AddedArgs {
-        /// Path of a Unix socket to send the request through, instead of connecting to the URL's
-        /// host.
-        unix_socket: Option<PathBuf>,
-    }
-}
-
-module_with_added_arguments! {
+contract::module! {
     name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
     traits: [
         declares_nothing,
@@ -120,7 +114,7 @@ module_with_added_arguments! {
     examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],
 }
 
-fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let started_at = Instant::now();
     for (path, skip_if, reason) in
         [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
@@ -137,7 +131,7 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
         }
     }
     let mut http_request = build_request(args, host)?;
-    if let Some(socket) = &added.unix_socket {
+    if let Some(socket) = &args.unix_socket {
         http_request.connections = Some(http::ConnectionPool::through_socket(socket.clone()));
         http_request.use_proxy = false;
     }

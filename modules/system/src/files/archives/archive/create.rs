@@ -2,9 +2,8 @@
 
 use super::pack::{build_tar, build_zip, compress};
 use super::{Kind, Member, Owner, Unpacked, remove, unpack};
-use crate::added_arguments::module_with_added_arguments;
 use crate::commands::command::expand_glob;
-use contract::arguments;
+use contract::{arguments, module};
 use host::Host;
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, FileKind, Stat, display_path};
@@ -18,19 +17,17 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-choices! { pub enum Format { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip" } }
-// `Format` plus zstd: a released enum cannot get new variants.
 choices! { pub(super) enum OutputFormat { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip = "zip", Zstd = "zstd" } }
 
 arguments! {
-    pub struct Args {
+    struct Args {
         /// The paths or glob patterns to archive.
         path: Vec<PathBuf>,
         /// The archive to create. Required for directories and multiple files. For a single file,
         /// defaults to its path with `format` appended as an extension.
         dest: Option<PathBuf>,
         /// The archive or compression format.
-        format: Format = Format::Gz,
+        format: OutputFormat = OutputFormat::Gz,
         /// Paths or glob patterns to remove from the list in `path`.
         exclude_path: Vec<PathBuf> = Vec::new(),
         /// Glob patterns for member names to leave out of the archive.
@@ -42,14 +39,7 @@ arguments! {
     } with file attributes
 }
 
-arguments! {
-    struct AddedArgs {
-        /// The archive or compression format.
-        format: OutputFormat = OutputFormat::Gz,
-    }
-}
-
-module_with_added_arguments! {
+module! {
     name: "archive", collection: "community.general", aliases: [], effects: Local,
     doc: "Packs files and directories on the host into a tar archive (plain, gzip, xz, zstd or \
           bzip2) or a zip archive. A single file is only compressed. An existing archive with the same \
@@ -77,8 +67,8 @@ struct Sources {
     compress_only: bool,
 }
 
-fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let sources = Sources::from_args(args, added.format, host)?;
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let sources = Sources::from_args(args, host)?;
     let dest = match &args.dest {
         Some(dest) => host.follow_symlink(dest)?,
         None if sources.compress_only
@@ -155,13 +145,9 @@ fn converge(args: &Args, added: &AddedArgs, host: &mut Host) -> Result<Outcome, 
 impl Sources {
     /// Expands the task's path patterns and sorts the results into existing, missing and excluded
     /// paths. Fails if no path results, unless the archive exists already.
-    fn from_args(
-        args: &Args,
-        format: OutputFormat,
-        host: &mut Host,
-    ) -> Result<Sources, ModuleError> {
+    fn from_args(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
         let mut sources = Sources {
-            format,
+            format: args.format,
             expanded: Vec::new(),
             excluded: expand_globs(&args.exclude_path, host)?,
             included: Vec::new(),

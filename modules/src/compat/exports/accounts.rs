@@ -1,0 +1,30 @@
+//! Modules for users, groups and authentication.
+
+pub mod authorized_key {
+    pub use ::system::accounts::authorized_key::{Args, MODULE, MODULE_TRAITS, State};
+}
+
+pub mod group {
+    pub use ::system::accounts::group::{Args, MODULE, MODULE_TRAITS, State};
+}
+
+pub mod htpasswd {
+    pub use ::system::accounts::htpasswd::{Args, MODULE, MODULE_TRAITS, Scheme, State};
+}
+
+pub mod pam_limits {
+    pub use ::system::accounts::pam_limits::{Args, Item, Kind, MODULE, MODULE_TRAITS};
+}
+
+pub mod pamd {
+    pub use ::system::accounts::pamd::{Args, MODULE, MODULE_TRAITS, State, Type};
+}
+
+pub mod sudoers {
+    pub use crate::compat::arguments::sudoers::Args;
+    pub use ::system::accounts::sudoers::{MODULE, MODULE_TRAITS, State, Validation};
+}
+
+pub mod user {
+    pub use ::system::accounts::user::{Args, MODULE, MODULE_TRAITS, State, UpdatePassword};
+}
