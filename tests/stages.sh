@@ -67,7 +67,7 @@ build_packages() {
 }
 
 check_api() {
-  CARGO_TARGET_DIR=$target/api tests/api/check.py
+  tests/api/test_check.py && CARGO_TARGET_DIR=$target/api tests/api/check.py
 }
 
 # Runs the tests that a profile in .config/nextest.toml selects, on the programs that one Cargo profile has built.

@@ -43,9 +43,6 @@ class Program:
                 if "impl" in entry["inner"] and entry["crate_id"] == 0:
                     self.check_impl(Printer(api, name), entry["inner"]["impl"])
 
-    def source(self) -> str:
-        return PRELUDE + "".join(f"const _: () = {{ {check} }};\n" for check in self.checks)
-
     @contextmanager
     def skipping_unnameable(self, subject: str) -> Iterator[None]:
         try:
@@ -197,6 +194,11 @@ class Program:
             self.checks.append(f"fn supertraits{declared}(x: This) -> impl {supertraits} {where} {{ x }}")
         if trait["is_dyn_compatible"] and all(kind != "assoc_type" for _, kind, _ in items):
             self.checks.append(f"fn object{declared}(x: &This) {where} {{ let _: &dyn {path} = x; }}")
+
+
+def source(checks: dict[str, str]) -> str:
+    """Returns the library, given each check and a comment for its line."""
+    return PRELUDE + "".join(f"const _: () = {{ {check} }}; // {comment}\n" for check, comment in checks.items())
 
 
 def construct(path: str, shape: Json, fields: dict[str, str]) -> str:

@@ -8,6 +8,11 @@ from typing import Any, Iterator
 
 Json = Any
 FORMAT_VERSION = 57
+# The crates and modules that engine/docs/versioning.md covers and excludes.
+PUBLIC_CRATES = ("protocol", "host", "modules", "services", "language", "engine")
+EXCLUDED_MODULES = (("protocol", "model"), ("protocol", "wire"))
+EXCLUDED_MODULE_NAME = "unstable"
+HIDDEN = {"other": "#[doc(hidden)]"}
 # Keywords that are likely names of fields or functions. rustdoc drops their `r#`.
 KEYWORDS = {"async", "become", "in", "loop", "match", "override", "priv", "ref", "static", "type", "use"}
 NAMESPACES = {"function": "value", "constant": "value", "static": "value", "macro": "macro"}
@@ -22,6 +27,9 @@ PUBLIC_MODULES = {
     "petgraph::graph_impl::stable_graph": "petgraph::stable_graph",
     "serde_core::de": "serde::de",
     "serde_core::ser": "serde::ser",
+    "std::sync::mpsc": "std::sync::mpsc",
+    "tokio::io::async_read": "tokio::io",
+    "tokio::io::async_write": "tokio::io",
 }
 
 
@@ -38,7 +46,7 @@ class Item:
 
 
 class Api:
-    """The public items of several libraries that re-export each other."""
+    """The items that the public crates export, including those that they re-export from the other `crates`."""
 
     def __init__(self, crates: dict[str, Json], dependencies: set[str]) -> None:
         self.crates = crates
@@ -51,10 +59,12 @@ class Api:
             for id, summary in crate["paths"].items():
                 if summary["crate_id"] == 0 and id in crate["index"]:
                     self.definitions[(summary["kind"], *summary["path"])] = Item(name, int(id))
+        self.excluded = {self.definitions.get(("module", *path)) for path in EXCLUDED_MODULES} - {None}
+        self.roots = {name: Item(name, crates[name]["root"]) for name in PUBLIC_CRATES if name in crates}
         self.all_paths: list[str] = []
-        self.paths: dict[Item, list[str]] = {}
-        for name, crate in crates.items():
-            self.walk(Item(name, crate["root"]), name, ())
+        self.paths: dict[Item, list[str]] = {root: [name] for name, root in self.roots.items()}
+        for name, root in self.roots.items():
+            self.walk(root, name, ())
 
     def get(self, item: Item) -> tuple[str, Json, Json]:
         """Returns an item's kind, the details specific to that kind, and its whole entry."""
@@ -90,11 +100,16 @@ class Api:
                 globbed.update(self.exports(target, (*globbing, parent)))
         return {**globbed, **explicit}
 
-    def walk(self, module: Item, prefix: str, ancestors: tuple[Item, ...]) -> None:
+    def public_exports(self, module: Item) -> Iterator[tuple[str, Item | None]]:
+        """Yields the names that a module exports and their items, except the excluded modules."""
         for (name, _), item in self.exports(module).items():
-            if name == "_":
-                continue
-            path = f"{prefix}::{identifier(name)}"
+            is_module = item is not None and self.get(item)[0] == "module"
+            if name != "_" and item not in self.excluded and not (is_module and name == EXCLUDED_MODULE_NAME):
+                yield identifier(name), item
+
+    def walk(self, module: Item, prefix: str, ancestors: tuple[Item, ...]) -> None:
+        for name, item in self.public_exports(module):
+            path = f"{prefix}::{name}"
             self.all_paths.append(path)
             if item:
                 self.paths.setdefault(item, []).append(path)
@@ -105,10 +120,14 @@ class Api:
         item = self.resolve(crate, id)
         if item in self.paths:
             return self.paths[item][0]
-        *modules, name = self.crates[crate]["paths"][str(id)]["path"]
+        summary = self.crates[crate]["paths"].get(str(id))
+        if summary is None:
+            raise Unnameable("a private item")
+        *modules, name = summary["path"]
+        module = PUBLIC_MODULES.get("::".join(modules))
         if modules[0] in ("alloc", "core", "std"):
-            return f"std::{modules[1]}::{name}"
-        module = PUBLIC_MODULES.get("::".join(modules), modules[0])
+            return f"{module}::{name}" if module else f"std::{modules[1]}::{name}"
+        module = module or modules[0]
         dependency = module.split("::")[0]
         if dependency not in self.dependencies:
             raise Unnameable("::".join([*modules, name]))
@@ -207,6 +226,24 @@ class Printer:
                     predicates.append(f"{inner['lifetime']}: {' + '.join(inner['outlives'])}")
         declared.sort(key=lambda parameter: not parameter.startswith("'"))
         return angled(declared), "where " + "".join(f"{predicate}, " for predicate in predicates)
+
+
+def remove_hidden_members(crate: Json) -> None:
+    """Removes the `#[doc(hidden)]` implementations, methods, associated constants, variants and named fields, as if they were private."""
+    index = crate["index"]
+    hidden = {entry["id"] for entry in index.values() if HIDDEN in entry["attrs"]}
+    for id, entry in list(index.items()):
+        kind, inner = variant(entry["inner"])
+        if kind == "impl" and entry["id"] in hidden:
+            del index[id]
+        elif kind == "trait" or (kind == "impl" and not inner["trait"]):
+            inner["items"] = [item for item in inner["items"] if item not in hidden]
+        elif kind == "enum" and "non_exhaustive" in entry["attrs"]:
+            inner["variants"] = [case for case in inner["variants"] if case not in hidden]
+        elif kind == "struct":
+            shape, fields = variant(inner["kind"])
+            if shape == "plain" and not hidden.isdisjoint(fields["fields"]):
+                fields.update(fields=[field for field in fields["fields"] if field not in hidden], has_stripped_fields=True)
 
 
 def variant(node: Json) -> tuple[str, Json]:
