@@ -19,7 +19,8 @@ pub mod python;
 pub mod source;
 pub mod template;
 #[doc(hidden)]
-pub mod url_passwords;
+pub mod unstable;
+mod url_passwords;
 pub mod vault;
 pub mod yaml;
 

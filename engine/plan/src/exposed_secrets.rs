@@ -4,7 +4,7 @@
 use crate::compare::ARGUMENTS_FIELD;
 use crate::fingerprint::Fingerprinter;
 use crate::{Plan, PlannedChange};
-use language::url_passwords;
+use language::unstable::url_passwords;
 use language::vault::REDACTED;
 use protocol::change::Change;
 use protocol::model::format1::read_text;

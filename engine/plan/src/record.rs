@@ -12,8 +12,8 @@ use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use protocol::change::{Change, Field, PartialContent};
 use protocol::hash_map::HashMap;
+use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
-use protocol::withheld::NOT_SHOWN;
 use std::sync::Mutex;
 
 /// The name of the pseudo-play for resources that are no longer declared.

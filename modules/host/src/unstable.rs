@@ -1,12 +1,16 @@
 //! Items that the other crates of this project need. They are not part of the public API.
 
+pub use crate::files::content::staged_program::StagedProgram;
+pub use crate::files::private_text::TextSource;
+pub use crate::files::system::umask;
+pub use crate::firewall::access::PortAccess;
+pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::ledger::queries::{covers_orphan, ledger_query};
 pub use crate::ledger::run_log::handle_ledger_request;
 pub use crate::ledger::tracker::tracked_task;
 pub use crate::ledger::undo::capture::{begin_undo_recording, end_undo_recording};
 pub use crate::ledger::undo::messages::encode_undo_recording;
-pub use crate::state_files::handler_queries::handle_handler_query;
-pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
 pub use crate::services::systemd::inputs::UnitInputs;
+pub use crate::state_files::handler_queries::handle_handler_query;
 pub use crate::system::mount_options::warn_about_undeclared_restrictions;

@@ -13,9 +13,10 @@ pub mod model;
 pub mod outcome;
 pub mod protection;
 pub mod review;
+#[doc(hidden)]
+pub mod unstable;
 pub mod value;
 pub mod wildcard;
 #[doc(hidden)]
 pub mod wire;
-#[doc(hidden)]
-pub mod withheld;
+mod withheld;

@@ -3,8 +3,7 @@
 
 mod big_integer;
 mod json;
-#[doc(hidden)]
-pub mod private_keys;
+pub(crate) mod private_keys;
 mod python;
 mod serialization;
 

@@ -6,7 +6,6 @@ use crate::agent::{inject_drift, panics, removal_size};
 use crate::registry;
 use contract::module::{Foresight, Module};
 use host::Host;
-use host::files::private_text::TextSource;
 use host::files::sync_new_files;
 use host::ledger::{ModuleRegistry, RunLog, TaskSecrets};
 use host::overlay::creators::{HostObject, PossibleEffects};
@@ -15,7 +14,7 @@ use host::processes::background::Job;
 use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
 use host::state::{ledger_file, leftovers, store};
 use host::unstable::{
-    begin_undo_recording, end_undo_recording, handle_ledger_request, tracked_task,
+    TextSource, begin_undo_recording, end_undo_recording, handle_ledger_request, tracked_task,
 };
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Response, Status};

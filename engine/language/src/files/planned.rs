@@ -101,20 +101,26 @@ pub fn record_lazy_file(
     );
 }
 
-/// Sets the mode of a file that [`record_file`] has recorded.
+/// Items for this project's other crates. They may change in any release.
 #[doc(hidden)]
-pub fn record_mode(path: &Path, new_mode: u32) {
-    if let Some(State::File { mode, .. }) = write_planned().paths.get_mut(&absolute_path(path)) {
-        *mode = Some(new_mode);
-    }
-}
+pub mod unstable {
+    use super::{State, absolute_path, read_planned, write_planned};
+    use std::path::Path;
 
-/// Returns the mode of a planned file, if it was recorded.
-#[doc(hidden)]
-pub fn mode(path: &Path) -> Option<u32> {
-    match read_planned().paths.get(&absolute_path(path))? {
-        State::File { mode, .. } => *mode,
-        _ => None,
+    /// Sets the mode of a file that [`super::record_file`] has recorded.
+    pub fn record_mode(path: &Path, new_mode: u32) {
+        if let Some(State::File { mode, .. }) = write_planned().paths.get_mut(&absolute_path(path))
+        {
+            *mode = Some(new_mode);
+        }
+    }
+
+    /// Returns the mode of a planned file, if it was recorded.
+    pub fn mode(path: &Path) -> Option<u32> {
+        match read_planned().paths.get(&absolute_path(path))? {
+            State::File { mode, .. } => *mode,
+            _ => None,
+        }
     }
 }
 

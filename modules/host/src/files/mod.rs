@@ -9,18 +9,15 @@ pub mod edit;
 pub mod encoding;
 mod perform;
 mod prediction;
-#[doc(hidden)]
-pub mod private_text;
+pub(crate) mod private_text;
 pub mod remove;
 pub(crate) mod symlink_safety;
 mod syncing;
-mod system;
+pub(crate) mod system;
 mod view;
 
 #[doc(hidden)]
 pub use crate::compat::files::*;
-#[doc(hidden)]
-pub use system::umask;
 
 #[cfg(test)]
 mod tests;

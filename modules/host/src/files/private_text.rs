@@ -5,8 +5,8 @@
 use crate::Host;
 use crate::files::content::desired::is_displayed_digest;
 use protocol::change::{Change, Field};
+use protocol::unstable::withheld::{NOT_SHOWN, withhold_content, withhold_field};
 use protocol::value::{Map, Value};
-use protocol::withheld::{NOT_SHOWN, withhold_content, withhold_field};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 

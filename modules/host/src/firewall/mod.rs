@@ -1,6 +1,6 @@
 //! Opens and closes ports in the host's active firewall: firewalld, ufw, nftables or iptables.
 
-mod access;
+pub(crate) mod access;
 mod changes;
 mod firewalld;
 mod iptables;
@@ -23,8 +23,7 @@ use std::path::Path;
 
 #[doc(hidden)]
 pub use crate::compat::firewall::*;
-#[doc(hidden)]
-pub use access::PortAccess;
+use access::PortAccess;
 pub(crate) use access::{Claimant, PortClaim};
 pub(crate) use changes::Edit;
 

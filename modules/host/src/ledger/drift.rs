@@ -14,7 +14,7 @@ use crate::{CONTENT_NOT_RECORDED, Host};
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
 use protocol::outcome::{Failure, ModuleError};
-use protocol::withheld::withhold_content;
+use protocol::unstable::withheld::withhold_content;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::path::Path;

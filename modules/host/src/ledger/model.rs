@@ -3,7 +3,7 @@
 use super::parts::FilePartKind;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
-use protocol::value::private_keys;
+use protocol::unstable::private_keys;
 use protocol::value::Map;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};

@@ -15,7 +15,7 @@ use indexmap::{IndexMap, IndexSet};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::ledger::TaskOwner;
 use protocol::outcome::ModuleError;
-use protocol::value::private_keys;
+use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
 use protocol::wire::Request;
 use serde::{Deserialize, Serialize};

@@ -3,8 +3,8 @@
 use contract::{arguments, module};
 use host::Host;
 use host::firewall::published::PUBLISHED_PORT_HINT;
-use host::firewall::{Backend, OpenPorts, PortAccess};
-use host::unstable::declare_without_firewall;
+use host::firewall::{Backend, OpenPorts};
+use host::unstable::{PortAccess, declare_without_firewall};
 use protocol::arguments::Arguments;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};

@@ -158,7 +158,7 @@ pub(crate) async fn fetch(
     } else if size <= CHUNK_BYTES {
         returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
         planned::record_file(&path, chunk, scope.hidden);
-        planned::record_mode(&path, mode);
+        planned::unstable::record_mode(&path, mode);
     } else {
         planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.task_info.name));
     }
@@ -192,7 +192,7 @@ fn mode_of_copy(path: &Path, source_mode: u32) -> u32 {
     match path.metadata().map(|existing| existing.mode() & 0o7777) {
         Ok(mode) if mode & !source_mode & 0o004 != 0 => mode & (source_mode | 0o700),
         Ok(mode) => mode,
-        Err(_) => (source_mode | 0o600) & !host::files::umask(),
+        Err(_) => (source_mode | 0o600) & !host::unstable::umask(),
     }
 }
 

@@ -4,7 +4,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
-use language::url_passwords;
+use language::unstable::url_passwords;
 use language::yaml::Node;
 use plan::event::Status;
 use playbook::controller_actions::{self, Trait};

@@ -2,8 +2,8 @@
 
 use plan::event::TaskResult;
 use protocol::change::Change;
-use protocol::value::private_keys;
-use protocol::withheld;
+use protocol::unstable::private_keys;
+use protocol::unstable::withheld;
 use std::sync::Arc;
 
 /// Applies a task's `diff` keyword. If it is unset, the text of private files stays withheld.

@@ -2,7 +2,7 @@
 //! fingerprints use the real values.
 
 use language::diagnostic::Diagnostic;
-use language::url_passwords::{redact_in_place, redact_sides, redact_value};
+use language::unstable::url_passwords::{redact_in_place, redact_sides, redact_value};
 use plan::event::TaskResult;
 use std::sync::Arc;
 

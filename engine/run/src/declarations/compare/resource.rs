@@ -3,8 +3,8 @@
 use crate::declarations::{Attribute, Category, Declaration, Origin};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
+use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
-use protocol::withheld::NOT_SHOWN;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 

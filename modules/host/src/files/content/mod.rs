@@ -4,8 +4,7 @@ pub mod desired;
 pub mod mime_type;
 pub mod read_cache;
 mod redaction;
-#[doc(hidden)]
-pub mod staged_program;
+pub(crate) mod staged_program;
 pub mod staging;
 pub mod stamp;
 

@@ -282,7 +282,8 @@ impl FileMetadata {
     fn of(path: &Path) -> Result<FileMetadata> {
         match std::fs::metadata(path) {
             Ok(metadata) => Ok(FileMetadata {
-                mode: planned::mode(path).unwrap_or(metadata.permissions().mode() & 0o7777),
+                mode: planned::unstable::mode(path)
+                    .unwrap_or(metadata.permissions().mode() & 0o7777),
                 uid: metadata.uid(),
                 mtime: metadata.mtime(),
             }),
@@ -292,7 +293,7 @@ impl FileMetadata {
                     .duration_since(std::time::UNIX_EPOCH)
                     .map_or(0, |d| d.as_secs());
                 Ok(FileMetadata {
-                    mode: planned::mode(path).unwrap_or(0o644),
+                    mode: planned::unstable::mode(path).unwrap_or(0o644),
                     uid: rustix::process::geteuid().as_raw(),
                     mtime: now.cast_signed(),
                 })

@@ -4,10 +4,10 @@ use crate::apply::context::TaskContext;
 use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
-use language::url_passwords;
+use language::unstable::url_passwords;
 use language::vault::REDACTED;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
-use protocol::value::private_keys;
+use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 

@@ -3,7 +3,8 @@
 
 use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS};
 use language::printable::truncated_value;
-use protocol::value::{Map, Value, private_keys};
+use protocol::unstable::private_keys;
+use protocol::value::{Map, Value};
 
 /// Entries that the engine adds, that repeat others, or that differ on every host.
 const OMITTED_KEYS: [&str; 16] = [

@@ -1,0 +1,5 @@
+//! Items for this project's other crates. They may change in any release.
+
+pub mod url_passwords {
+    pub use crate::url_passwords::*;
+}

@@ -1,0 +1,9 @@
+//! Items for this project's other crates. They may change in any release.
+
+pub mod private_keys {
+    pub use crate::value::private_keys::*;
+}
+
+pub mod withheld {
+    pub use crate::withheld::*;
+}
