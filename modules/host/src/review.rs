@@ -1,10 +1,10 @@
 //! Restricts a module run to the changes that a user has reviewed. Every change is checked before
 //! it is made.
 //!
-//! A change that matches the request's [`Review`] exactly is approved on the spot. The controller
-//! decides about any other one, because only it has the plan's diffs and allowances, and can ask
-//! the user. A change that would destroy a protected resource is always refused. After a refusal,
-//! the module run can change nothing more.
+//! A change that the request's [`Permission`] covers is approved on the spot. The controller decides
+//! about any other one, because only it has the whole plan, and can ask the user. A change that would
+//! destroy a protected resource is always refused. After a refusal, the module run can change
+//! nothing more.
 //!
 //! Most modules record a change and then make it. A module that starts to act before it has
 //! recorded anything is stopped and dry-run: it runs as a plan, the changes of that plan are
@@ -13,9 +13,13 @@
 use crate::{Host, protection};
 use hmac::{Hmac, Mac};
 use protocol::change::{Action, Change, Field};
+use protocol::model::kind::Kind;
+use protocol::model::planned::{Attribute, Certainty, Fingerprint, PlannedValue, ResourceChange};
+use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::review::{Review, ReviewedChange};
+use protocol::protection::Protection;
 use protocol::value::Value;
+use protocol::wire::Permission;
 use sha2::Sha256;
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -24,7 +28,7 @@ use std::collections::{HashMap, HashSet};
 pub const FINGERPRINT_BYTES: usize = 16;
 
 /// The kind of the placeholder change for a task whose dry run could not predict its changes.
-pub const UNPREDICTABLE_TASK: &str = "task";
+pub const UNPREDICTABLE_TASK: &str = Kind::Task.name();
 
 /// Returns the truncated HMAC-SHA256 of a value, in hex.
 pub fn fingerprint(key: &str, value: &Value) -> String {
@@ -40,7 +44,8 @@ pub fn fingerprint(key: &str, value: &Value) -> String {
 /// The state of a module run that may make only the changes in a reviewed plan.
 pub(crate) struct ReviewRestriction {
     request_id: u64,
-    review: Review,
+    permission: Permission,
+    protection: Protection,
     stage: ApprovalStage,
     /// Why a change was refused, if it would have destroyed a protected resource.
     protection_failure: Option<Failure>,
@@ -77,32 +82,39 @@ impl ReviewRestriction {
         change
     }
 
-    /// Returns true if a change needs no decision from the controller: the review allows any change
-    /// (`allows_unreviewed`), lists this one, or the controller has already approved it.
+    /// Returns true if a change needs no decision from the controller: the permission covers it, or
+    /// the controller has already approved it.
     fn permits(&self, change: &Change) -> bool {
-        let equals = |expected: &Option<String>, value: &Value| {
-            expected
-                .as_ref()
-                .is_none_or(|expected| *expected == fingerprint(&self.review.key, value))
-        };
-        let has_field = |reviewed: &ReviewedChange, field: &Field| {
-            reviewed.fields.iter().any(|reviewed_field| {
-                reviewed_field.name == field.name
-                    && equals(&reviewed_field.before, &field.before)
-                    && equals(&reviewed_field.after, &field.after)
-            })
-        };
-        let matches = |reviewed: &ReviewedChange| {
-            let action_matches = reviewed
-                .action
-                .map_or(change.action != Action::Delete, |action| action == change.action);
-            reviewed.kind == change.kind
-                && action_matches
-                && change.fields.iter().all(|field| has_field(reviewed, field))
-        };
-        self.review.allows_unreviewed
-            || self.review.changes_for(&change.name).any(matches)
-            || digest(change).is_some_and(|digest| self.approved.contains(&digest))
+        match &self.permission {
+            Permission::Any => true,
+            Permission::ReadOnly => false,
+            Permission::Reviewed { key, permit } => {
+                !permit.is_empty() && permit.permits(&with_fingerprints(change, key))
+                    || digest(change).is_some_and(|digest| self.approved.contains(&digest))
+            }
+        }
+    }
+
+    fn is_read_only(&self) -> bool {
+        matches!(self.permission, Permission::ReadOnly)
+    }
+}
+
+/// Converts a change that is about to be made to the form in which it is compared with the plan.
+fn with_fingerprints(change: &Change, key: &str) -> ResourceChange {
+    let value = |value: &Value| PlannedValue::Known {
+        value: value.clone(),
+        fingerprint: Some(Fingerprint { exact: fingerprint(key, value), portable: None }),
+    };
+    let attribute = |field: &Field| Attribute {
+        name: field.name.clone(),
+        before: value(&field.before),
+        after: value(&field.after),
+        diff: None,
+    };
+    ResourceChange {
+        attributes: change.fields.iter().map(attribute).collect(),
+        ..ResourceChange::new(change.action, ResourceId::of_change(change), Certainty::Observed)
     }
 }
 
@@ -115,18 +127,27 @@ fn unreviewed_change_error() -> ModuleError {
 }
 
 impl Host {
-    /// Restricts the following module runs, which belong to `request_id`, to the changes in
-    /// `review`. `None` lifts the restriction.
-    pub fn restrict_to_review(&mut self, request_id: u64, review: Option<Review>) {
-        self.restriction = review.map(|review| ReviewRestriction {
+    /// Restricts the following module runs, which belong to `request_id`, to the changes that
+    /// `permission` and `protection` allow.
+    #[doc(hidden)]
+    pub fn restrict(&mut self, request_id: u64, permission: Permission, protection: Protection) {
+        let is_restricted = !(matches!(permission, Permission::Any) && protection.is_empty());
+        self.restriction = is_restricted.then(|| ReviewRestriction {
             request_id,
-            review,
+            permission,
+            protection,
             stage: ApprovalStage::Unchecked,
             protection_failure: None,
             approved: HashSet::new(),
             content_placeholder: None,
             aliases: HashMap::new(),
         });
+    }
+
+    /// Ends the restriction of the current request.
+    #[doc(hidden)]
+    pub fn lift_restriction(&mut self) {
+        self.restriction = None;
     }
 
     /// Returns true if this is an apply that is restricted to reviewed changes.
@@ -138,7 +159,7 @@ impl Host {
     /// something.
     pub fn is_refused_probe(&self) -> bool {
         self.restriction.as_ref().is_some_and(|restriction| {
-            restriction.review.is_read_only && restriction.stage == ApprovalStage::Refused
+            restriction.is_read_only() && restriction.stage == ApprovalStage::Refused
         })
     }
 
@@ -163,9 +184,7 @@ impl Host {
         let (mut unmatched, mut is_empty) = (Vec::new(), true);
         for change in changes {
             is_empty = false;
-            if let Some(failure) =
-                protection::protection_failure(&restriction.review.protection, change)
-            {
+            if let Some(failure) = protection::protection_failure(&restriction.protection, change) {
                 restriction.stage = ApprovalStage::Refused;
                 restriction.protection_failure = Some(failure.clone());
                 return Err(failure.into());
@@ -177,7 +196,7 @@ impl Host {
         }
         let digests: Vec<blake3::Hash> = unmatched.iter().filter_map(digest).collect();
         if !unmatched.is_empty()
-            && (restriction.review.is_read_only
+            && (restriction.is_read_only()
                 || !self.blobs.request_approval(restriction.request_id, unmatched))
         {
             restriction.stage = ApprovalStage::Refused;
@@ -202,7 +221,7 @@ impl Host {
             .as_mut()
             .filter(|restriction| self.live && restriction.stage == ApprovalStage::Unchecked)
         {
-            restriction.stage = if restriction.review.is_read_only {
+            restriction.stage = if restriction.is_read_only() {
                 ApprovalStage::Refused
             } else {
                 ApprovalStage::NeedsDryRun
@@ -250,8 +269,9 @@ impl Host {
     /// alias if only the alias was reviewed.
     pub(crate) fn record_alias(&mut self, alias: &str, target: &str) {
         let Some(restriction) = &mut self.restriction else { return };
-        if restriction.review.changes_for(target).next().is_none()
-            && restriction.review.changes_for(alias).next().is_some()
+        if let Permission::Reviewed { permit, .. } = &restriction.permission
+            && !permit.lists(target)
+            && permit.lists(alias)
         {
             restriction.aliases.insert(target.to_owned(), alias.to_owned());
         }

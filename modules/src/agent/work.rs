@@ -20,7 +20,7 @@ use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
-use protocol::wire::{Completion, Mode, Operation, Request, released};
+use protocol::wire::{Completion, Mode, Operation, Permission, Request, released};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -102,7 +102,8 @@ pub(super) fn handle_request(
         leftovers::enable_tracking();
     }
     let is_probe = request.is_probe();
-    host.restrict_to_review(request.id, request.take_review());
+    let permission = std::mem::replace(&mut request.permission, Permission::ReadOnly);
+    host.restrict(request.id, permission, std::mem::take(&mut request.protection));
     records.secrets = std::mem::take(&mut request.secrets).into();
     let traits = registry::traits(&request.module);
     if let Some(recording) = request.undo_recording.take() {
@@ -139,7 +140,7 @@ pub(super) fn handle_request(
         }
         response.into()
     };
-    host.restrict_to_review(completion.response.id, None);
+    host.lift_restriction();
     end_undo_recording(host, &mut completion);
     completion.response.warnings.extend(store::take_notices());
     completion

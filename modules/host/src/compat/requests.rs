@@ -9,6 +9,7 @@ use crate::ledger::{
 };
 use crate::traits::ModuleTraits;
 use protocol::messages::{Request, Response};
+use protocol::review::Review;
 use protocol::value::Value;
 use protocol::wire::released::{
     self, ANSWER_RETURN, FULL_AGENT_ARGUMENT, QUERY_ARGUMENT, SECRETS_ARGUMENT, UNDO_ARGUMENT,
@@ -16,6 +17,15 @@ use protocol::wire::released::{
 };
 use protocol::wire::{Completion, Encoded, Secrets};
 use serde::de::DeserializeOwned;
+
+impl Host {
+    /// Restricts the following module runs, which belong to `request_id`, to the changes in
+    /// `review`. `None` lifts the restriction.
+    pub fn restrict_to_review(&mut self, request_id: u64, review: Option<Review>) {
+        let review = review.unwrap_or_else(Review::allow_all);
+        self.restrict(request_id, released::permission(&review), review.protection);
+    }
+}
 
 impl Query {
     /// Builds the request that carries this query. `live` is false in a plan, whose changes the

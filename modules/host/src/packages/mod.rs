@@ -19,7 +19,7 @@ pub use dnf::DnfOptions;
 pub use dpkg::installed_files;
 pub use other_managers::PackageManagerCli;
 use protocol::change::{Action, Change, PACKAGE_LISTS};
-use protocol::messages::{PackageFiles, ReviewedPackages};
+use protocol::messages::PackageFiles;
 use protocol::model::planned::PlannedValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -153,19 +153,6 @@ impl PackageStep {
 /// reviewed plan.
 pub const UNREVIEWED_PACKAGES_KEY: &str = "unreviewed_packages";
 
-/// Returns true if a reviewed plan includes a step, allowing for what the plan could not know.
-fn is_reviewed(reviewed: &ReviewedPackages, step: &PackageStep) -> bool {
-    // `come` lists installations and `go` removals. `open` allows unlisted installations.
-    let planned = reviewed.come.iter().find(|(name, _)| *name == step.name);
-    match &step.after {
-        _ if step.unknown => reviewed.open || planned.is_some(),
-        None => reviewed.go.contains(&step.name),
-        Some(version) => planned.map_or(reviewed.open, |(_, planned)| {
-            planned.as_ref().is_none_or(|planned| planned == version)
-        }),
-    }
-}
-
 impl Packages<'_> {
     /// Rejects installations and removals that are not in the reviewed plan, before anything
     /// changes.
@@ -186,8 +173,11 @@ impl Packages<'_> {
                 after.as_ref().map(|version| format!(" {version}")).unwrap_or_default()
             ),
         };
-        let unreviewed: Vec<String> =
-            steps.iter().filter(|step| !is_reviewed(reviewed, step)).map(describe_step).collect();
+        let unreviewed: Vec<String> = steps
+            .iter()
+            .filter(|step| !released::is_reviewed(reviewed, step))
+            .map(describe_step)
+            .collect();
         if unreviewed.is_empty() {
             return Ok(());
         }
@@ -371,6 +361,7 @@ fn not_converged_error(names: &[String], wanted: PackageState) -> ModuleError {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::messages::ReviewedPackages;
 
     #[test]
     fn only_reviewed_packages_are_installed_or_removed() {

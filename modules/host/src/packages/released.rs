@@ -2,11 +2,25 @@
 //! not use them, because an earlier package may add a pin, a repository or a script that affects
 //! how a later one is installed.
 
-use super::Packages;
+use super::{PackageStep, Packages};
 use crate::Host;
 use crate::state_files::journal_files::PendingJournalEntry;
 use crate::state_files::pending_handlers;
-use protocol::messages::PendingHandler;
+use protocol::messages::{PendingHandler, ReviewedPackages};
+
+/// Returns true if a reviewed plan includes a step, allowing for what the plan could not know.
+/// Only library callers and async jobs have their packages in this form.
+pub(super) fn is_reviewed(reviewed: &ReviewedPackages, step: &PackageStep) -> bool {
+    // `come` lists installations and `go` removals. `open` allows unlisted installations.
+    let planned = reviewed.come.iter().find(|(name, _)| *name == step.name);
+    match &step.after {
+        _ if step.unknown => reviewed.open || planned.is_some(),
+        None => reviewed.go.contains(&step.name),
+        Some(version) => planned.map_or(reviewed.open, |(_, planned)| {
+            planned.as_ref().is_none_or(|planned| planned == version)
+        }),
+    }
+}
 
 /// A task that is queued directly after the current one, and requests packages in the same way.
 pub struct Waiting {

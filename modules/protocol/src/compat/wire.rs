@@ -3,9 +3,13 @@
 //! The released types could not be extended, so they carry newer data in reserved arguments and
 //! return values, and in requests for blobs with reserved names.
 
+use crate::change::Action;
 use crate::ledger::Run;
 use crate::messages::{self, FULL_AGENT_BLOB_PREFIX, LATER_PACKAGES_REQUEST, Response};
-use crate::review::Review;
+use crate::model::planned::{Attribute, Certainty, Fingerprint, PlannedValue, ResourceChange};
+use crate::model::resource::ResourceId;
+use crate::model::task_permit::TaskPermit;
+use crate::review::{Review, ReviewedField};
 use crate::value::Value;
 use crate::wire::{
     Completion, Encoded, FromAgent, Hello, LedgerQuery, Mode, Operation, Permission, Request,
@@ -67,6 +71,41 @@ impl Review {
     }
 }
 
+/// Converts a review, apart from its protection.
+pub fn permission(review: &Review) -> Permission {
+    if review.allows_unreviewed {
+        return Permission::Any;
+    }
+    if review.is_read_only {
+        return Permission::ReadOnly;
+    }
+    let value = |hash: &Option<String>| match hash.clone() {
+        Some(exact) => PlannedValue::Known {
+            value: Value::Null,
+            fingerprint: Some(Fingerprint { exact, portable: None }),
+        },
+        None => PlannedValue::Unknown { cause: None },
+    };
+    let attribute = |field: &ReviewedField| Attribute {
+        name: field.name.clone(),
+        before: value(&field.before),
+        after: value(&field.after),
+        diff: None,
+    };
+    let changes = review.changes.iter().map(|change| {
+        let resource = ResourceId::named(&change.kind, &*change.name);
+        let (action, certainty) = match change.action {
+            Some(action) => (action, Certainty::Observed),
+            None => (Action::Update, Certainty::UnknownBefore),
+        };
+        ResourceChange {
+            attributes: change.fields.iter().map(attribute).collect(),
+            ..ResourceChange::new(action, resource, certainty)
+        }
+    });
+    Permission::Reviewed { key: review.key.clone(), permit: TaskPermit::new(changes) }
+}
+
 /// Returns the reserved argument or return value that carries `encoded`.
 pub fn to_value(encoded: &Encoded) -> Value {
     STANDARD.encode(&encoded.0).into()
@@ -123,19 +162,14 @@ fn mode_of(request: &messages::Request) -> Mode {
 
 impl From<messages::Request> for Request {
     fn from(mut request: messages::Request) -> Request {
-        let mut review = Review::take_from(&mut request);
-        let protection = review.as_mut().map(|review| std::mem::take(&mut review.protection));
+        let review = Review::take_from(&mut request).unwrap_or_else(Review::allow_all);
         let undo_recording = request.args.shift_remove(UNDO_ARGUMENT);
         Request {
             id: request.id,
             operation: take_operation(&mut request),
             mode: mode_of(&request),
-            permission: match review {
-                None => Permission::Any,
-                Some(review) if review.is_read_only => Permission::ReadOnly,
-                Some(review) => Permission::Reviewed(review),
-            },
-            protection: protection.unwrap_or_default(),
+            permission: permission(&review),
+            protection: review.protection,
             secrets: take_secrets(&mut request),
             undo_recording: undo_recording.as_ref().map(from_value),
             are_probes_outdated: request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some(),

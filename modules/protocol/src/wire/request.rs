@@ -6,8 +6,8 @@ use crate::ledger::{Task, TaskMetadata};
 use crate::messages::{
     JournalStep, PendingHandler, QueuePosition, ReviewedPackages, RollbackTimer, UndoRequest,
 };
+use crate::model::task_permit::TaskPermit;
 use crate::protection::Protection;
-use crate::review::Review;
 use crate::value::Map;
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
@@ -31,8 +31,8 @@ pub struct Request {
     /// What the request must not destroy, whatever its permission.
     #[serde(default, skip_serializing_if = "Protection::is_empty")]
     pub protection: Protection,
-    /// The package changes that the reviewed plan has for this task; no others are allowed. `None`
-    /// without a reviewed plan.
+    /// The reviewed package changes of an async job. The job runs without a permission, because it
+    /// cannot reach the controller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reviewed_packages: Option<ReviewedPackages>,
     /// The short name of the module to run, or to which the operation's changes are attributed.
@@ -185,8 +185,13 @@ pub enum Permission {
     /// No change. A live request with this permission is a probe: the agent refuses it at its
     /// first attempted change.
     ReadOnly,
-    /// These changes, and any other that the controller approves.
-    Reviewed(Review),
+    /// The reviewed changes, and any other that the controller approves.
+    Reviewed {
+        /// The key of the fingerprints in `permit`.
+        key: String,
+        /// The changes that the agent can check by itself.
+        permit: TaskPermit,
+    },
 }
 
 /// The parts of a task that must not be stored on the host. The arguments that an agent receives
@@ -274,18 +279,6 @@ impl Request {
     /// Returns true if the ledger handles the request, rather than a module.
     pub fn is_for_ledger(&self) -> bool {
         matches!(self.operation, Operation::QueryLedger(_) | Operation::PruneTask(_))
-    }
-
-    /// Moves the permission and the protection into the review that the host enforces. Returns
-    /// `None` if there is nothing to enforce.
-    pub fn take_review(&mut self) -> Option<Review> {
-        let protection = std::mem::take(&mut self.protection);
-        match std::mem::replace(&mut self.permission, Permission::ReadOnly) {
-            Permission::Any if protection.is_empty() => None,
-            Permission::Any => Some(Review { protection, ..Review::allow_all() }),
-            Permission::ReadOnly => Some(Review::read_only()),
-            Permission::Reviewed(review) => Some(Review { protection, ..review }),
-        }
     }
 }
 

@@ -5,11 +5,11 @@ use super::redaction::Redactor;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;
+use host::processes::background::ASYNC_WRAPPER_MODULE;
 use plan::PlannedResult;
 use plan::compare::{Guard, TaskReview};
 use plan::event::{Changed, TaskInfo};
 use protocol::change::Change;
-use protocol::review::Review;
 use protocol::wire::{Permission, Request};
 use std::sync::Arc;
 use std::time::Duration;
@@ -113,9 +113,10 @@ impl Reviewer<'_> {
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
         let key = self.run.options.fingerprinter.as_ref().map_or("", |sealer| sealer.key());
-        let changes = review.changes_for_agent(loop_subject);
-        request.permission = Permission::Reviewed(Review::new(key.to_owned(), changes));
-        request.reviewed_packages = Some(review.packages());
+        let permit = review.permit().excerpt(loop_subject);
+        request.permission = Permission::Reviewed { key: key.to_owned(), permit };
+        request.reviewed_packages =
+            (request.module == ASYNC_WRAPPER_MODULE).then(|| review.packages());
     }
 
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
