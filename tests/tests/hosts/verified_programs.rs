@@ -286,7 +286,7 @@ fn a_service_restarts_if_its_files_are_deleted_or_mounted_over() {
     let site = Site::new();
     site.hosts.sh(
         0,
-        r"set -e; cd /srv; mkdir conf; touch a b c other env conf/x; cp /bin/sleep .
+        r"set -e; cd /srv; mkdir conf; touch a b c env conf/x; echo x >other; cp /bin/sleep .
         cd /etc/systemd/system; mkdir app.service.d; printf '[Service]\nNice=1\n' >app.service.d/nice.conf",
     );
     let mut task = unit(json!({"ExecStart": "/srv/sleep infinity", "EnvironmentFile": "/srv/env"}));

@@ -5,6 +5,7 @@ use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::unstable::private_keys;
 use protocol::value::Map;
+use protocol::value::private_keys;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};

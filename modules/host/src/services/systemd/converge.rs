@@ -262,7 +262,7 @@ impl Units<'_> {
             ["rm", "-f", "--"].map(String::from).into_iter().chain(links),
         )])?;
         self.record_planned_enablement(name, false);
-        if self.scope == Scope::Global { Ok(()) } else { self.force_daemon_reload() }
+        self.force_daemon_reload()
     }
 
     /// Returns true if another unit wants or requires this one by a link, or will after the earlier

@@ -101,11 +101,11 @@ fn invocation(unit: &Unit) -> String {
     format!("{} {}", unit.property("InvocationID"), unit.started_at().unwrap_or(0))
 }
 
-/// Combines the ctimes of a path and of everything below it. Unlike device and inode numbers, they
-/// stay the same if a file system is mounted again. Returns `None` if the path is missing.
+/// Combines the ctimes and sizes of a path and of everything below it. Unlike device and inode
+/// numbers, they survive mounting a file system again. Returns `None` if the path is missing.
 fn stamp(host: &mut Host, path: &Path, depth: u32) -> Result<Option<u64>, ModuleError> {
     let Some(stat) = host.files().stat_followed(path)? else { return Ok(None) };
-    let mut sum = stat.times.2.to_bits();
+    let mut sum = stat.times.2.to_bits().wrapping_add(stat.size);
     if stat.kind == FileKind::Directory && depth < MAX_WATCH_DEPTH {
         for name in host.files().entry_names(path)?.unwrap_or_default() {
             sum = sum.wrapping_add(stamp(host, &path.join(name), depth + 1)?.unwrap_or(0));

@@ -85,6 +85,10 @@ impl Units<'_> {
 
     /// Runs `systemctl daemon-reload` unconditionally, except in a plan.
     pub(super) fn force_daemon_reload(&mut self) -> Result<(), ModuleError> {
+        // The global scope has no manager.
+        if self.scope == Scope::Global {
+            return Ok(());
+        }
         self.run_systemctl_checked(&["daemon-reload"], "cannot reload the manager's unit files")
     }
 
