@@ -43,6 +43,7 @@ pub mod fetch {
 }
 
 /// Role and collection directories: lists what is installed, and installs packages atomically.
+#[expect(clippy::module_inception, reason = "this path is released")]
 pub mod install {
     pub use ::galaxy::install::{
         InstallPaths, Installed, Outcome, all_installed, find_installed, install_package,
