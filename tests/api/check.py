@@ -16,7 +16,7 @@ from surface import Surface
 
 ADDITIONS = Path(__file__).resolve().parent / "additions.txt"
 # These releases predate the versioning policy, so their hidden members are stable too.
-BEFORE_POLICY = ("fde092d", "c0b52f9c", "9a7c455f")
+BEFORE_POLICY = ("c0b52f9c", "9a7c455f")
 
 
 def find_breaks(libraries: Libraries, releases: list[Release]) -> list[str]:
