@@ -252,7 +252,7 @@ fn timer_state(id: &str, disarm: bool) -> RollbackState {
 fn restored_resources(directory: &Path) -> Vec<String> {
     let steps: Result<Vec<RollbackStep>, String> = store::read(&directory.join(STEPS_FILE));
     let mut names: Vec<String> = match steps {
-        Ok(steps) => steps.into_iter().map(|step| step.resource_label).collect(),
+        Ok(steps) => steps.into_iter().map(|step| step.resource.label()).collect(),
         Err(why) => vec![format!(
             "everything that was backed up, though the list of backups is lost ({why})"
         )],

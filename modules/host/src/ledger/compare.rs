@@ -18,6 +18,7 @@ use crate::files::{FileKind, Stat, encoding};
 use crate::formats::digest as file_digest;
 use crate::overlay::OverlayEntry;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::HashMap;
@@ -74,15 +75,16 @@ pub(super) fn account_name(
     recorded_name: &str,
 ) -> Result<Option<String>, ModuleError> {
     let ResourceId::Named { kind, key } = id else { return Ok(None) };
+    let is_group = Kind::of(kind) == Kind::Group;
     let name = if digest(recorded_name) == *key {
         Some(recorded_name.to_owned())
     } else {
         let text = host
             .files()
-            .read_if_exists(Path::new(if kind == "group" { "/etc/group" } else { "/etc/passwd" }))?
+            .read_if_exists(Path::new(if is_group { "/etc/group" } else { "/etc/passwd" }))?
             .unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
-        let names: Vec<String> = if kind == "group" {
+        let names: Vec<String> = if is_group {
             parse_group(&text).into_iter().map(|group| group.name).collect()
         } else {
             parse_passwd(&text).into_iter().map(|user| user.name).collect()
@@ -91,9 +93,10 @@ pub(super) fn account_name(
     };
     let Some(name) = name else { return Ok(None) };
     // The crontab of a removed user remains.
-    let exists = match kind.as_str() {
-        "group" => host.accounts().group(&name)?.is_some(),
-        _ => host.accounts().user(&name)?.is_some(),
+    let exists = if is_group {
+        host.accounts().group(&name)?.is_some()
+    } else {
+        host.accounts().user(&name)?.is_some()
     };
     Ok(exists.then_some(name))
 }
@@ -197,7 +200,9 @@ impl PartIndexCache {
             ResourceId::Part { .. } => self
                 .find(host, deployment, id)
                 .map(|found| found.is_some_and(|found| !found.ranges.is_empty())),
-            ResourceId::Named { kind, .. } if kind == "user" || kind == "group" => {
+            ResourceId::Named { kind, .. }
+                if matches!(Kind::of(kind), Kind::User | Kind::Group) =>
+            {
                 account_name(host, id, &entry.name).map(|name| name.is_some())
             }
             ResourceId::Named { kind, .. } if kind == CRONTAB_KIND => {

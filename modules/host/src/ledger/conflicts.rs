@@ -6,6 +6,7 @@ use super::replay::ModuleRegistry;
 use crate::Host;
 use indexmap::IndexSet;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use std::collections::{HashMap, HashSet};
 
 /// What a deployment declares, indexed to find another project's claims on the same resources.
@@ -61,8 +62,7 @@ impl<'a> ClaimIndex<'a> {
         let owns_our_file =
             task.claims.iter().any(|claim| claim.id == *id && claim.managed_properties.content)
                 && self.deployment.resources.contains_key(id);
-        let is_crontab =
-            matches!(id, ResourceId::Named { kind, .. } if kind == super::model::CRONTAB_KIND);
+        let is_crontab = id.named_kind() == Some(Kind::Crontab);
         self.declared_aspects.contains_key(id) && !is_crontab
             || self.owns_content(file)
             || selects_same_line

@@ -7,10 +7,10 @@ use super::model::{
     TaskSummary, is_path_kind,
 };
 use super::replay::{self, ModuleRegistry};
+use crate::Host;
 use crate::files::private_text::TextSource;
 use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
-use crate::{CONTENT_NOT_RECORDED, Host};
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
 use protocol::outcome::{Failure, ModuleError};
@@ -131,6 +131,7 @@ impl<'a> DriftChecker<'a> {
             TextSource::Arguments(task.arguments().unwrap_or_default()),
             task.hides_diff,
         );
+        host.has_missed_content = false;
         match task.check {
             DriftCheck::StateOnly => {}
             DriftCheck::Impossible => {
@@ -147,8 +148,12 @@ impl<'a> DriftChecker<'a> {
                         .into_iter()
                         .filter_map(|change| self.without_compared_fields(host, change)),
                 ),
-                Some(Err(ModuleError::Unknown(why)))
-                    if why == CONTENT_NOT_RECORDED || task.claims.is_empty() =>
+                // A module from a collection or role may fail in check mode although nothing has
+                // drifted.
+                Some(Err(ModuleError::Unknown(_)))
+                    if host.has_missed_content
+                        || (modules.traits)(&task.module).runs_external_module
+                        || task.claims.is_empty() =>
                 {
                     result.unchecked_reason = Some(NEEDS_PLAYBOOK);
                 }

@@ -12,6 +12,7 @@ use super::tracker::{Declaration, size_and_mtime};
 use crate::Host;
 use crate::files::FileKind;
 use crate::formats::digest;
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -73,7 +74,7 @@ impl<'r> RunActivity<'r> {
             let changes_packages = candidate
                 .findings
                 .iter()
-                .any(|finding| finding.changed && finding.kind == "package");
+                .any(|finding| finding.changed && Kind::of(&finding.kind) == Kind::Package);
             candidate.ran_command || changes_packages
         };
         let mut run = RunActivity {
@@ -287,7 +288,7 @@ impl<'r> RunActivity<'r> {
         let is_later = |other: Option<usize>| other.is_some_and(|other| other > position);
         let is_altered = |id: &ResourceId| match id {
             ResourceId::Named { kind, .. }
-                if policy::is_prone_to_side_effects(kind) && is_later(self.last_side_effect) =>
+                if Kind::of(kind).is_prone_to_side_effects() && is_later(self.last_side_effect) =>
             {
                 true
             }
@@ -330,7 +331,7 @@ fn observe_named(
     entry: &mut ResourceRecord,
     activity: &ResourceActivity,
 ) -> Result<bool, ModuleError> {
-    if entry.kind == "user"
+    if entry.kind() == Kind::User
         && !entry.absent
         && (activity.last_change.is_some() || entry.profile.is_none())
     {
@@ -340,7 +341,7 @@ fn observe_named(
             .flatten();
     }
     // A later step may have deleted a checkout, for example after a build.
-    let is_removed_path = entry.kind == "checkout"
+    let is_removed_path = entry.kind() == Kind::Checkout
         && !entry.absent
         && entry.name.starts_with('/')
         && !Path::new(&entry.name).exists();

@@ -4,12 +4,12 @@ use super::model::{
     Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceId,
     ResourceRecord, TaskRecord, TaskStatus,
 };
-use super::policy;
 use super::queries::RunReport;
 use super::skipped::{RecordedTask, file_of};
 use super::tracker::{Declaration, Finding};
 use indexmap::IndexMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
+use protocol::model::kind::Kind;
 use std::collections::{HashMap, HashSet};
 
 /// For each task that a run has declared, its index in the deployment and the index of its last
@@ -278,7 +278,7 @@ impl Deployment {
 
 /// Returns true for a path or crontab, which can contain managed parts such as lines.
 fn is_container(id: &ResourceId, entry: &ResourceRecord) -> bool {
-    id.is_path() || entry.kind == super::model::CRONTAB_KIND
+    id.is_path() || entry.kind() == Kind::Crontab
 }
 
 /// Returns true for a claim on an edit that cannot be located in its file.
@@ -313,7 +313,7 @@ fn update_entry(
     if is_first && entry.absent {
         *entry = ResourceRecord { origin, ..ResourceRecord::default() };
     }
-    if !finding.existed && !finding.absent && policy::is_always_declared(&finding.kind) {
+    if !finding.existed && !finding.absent && Kind::of(&finding.kind).is_always_declared() {
         entry.origin = Origin::Created;
     }
     if finding.sets_content || !finding.existed {
@@ -324,7 +324,7 @@ fn update_entry(
         entry.account = declaration
             .findings
             .iter()
-            .find(|other| other.kind == "user")
+            .find(|other| Kind::of(&other.kind) == Kind::User)
             .map(|user| user.claim.id.clone());
     }
     if finding.sets_content || !finding.existed || entry.kind.is_empty() || !id.is_path() {
@@ -338,7 +338,7 @@ fn update_entry(
         entry.name.clone_from(&finding.name);
         entry.secret_components.clone_from(&finding.secret_components);
     }
-    if entry.kind == "directory" {
+    if entry.kind() == Kind::Directory {
         entry.removal = RemovalPolicy::IfEmpty;
     }
 }
@@ -371,8 +371,7 @@ fn build_task_record(
         is_unlocated_edit(claim) && predecessor.version1_resources.is_some() && !has_no_claims
     };
     let is_withdrawn = |claim: &Claim| {
-        !declaration.failed
-            && matches!(&claim.id, ResourceId::Named { kind, .. } if policy::is_always_declared(kind))
+        !declaration.failed && claim.id.named_kind().is_some_and(Kind::is_always_declared)
     };
     let is_kept = |claim: &&Claim| {
         (claim.incidental || has_no_claims || is_same && claim.id.is_named())

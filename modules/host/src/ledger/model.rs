@@ -5,6 +5,8 @@ use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::unstable::private_keys;
 use protocol::value::Map;
+use protocol::model::kind::Kind;
+pub(super) use protocol::protection::is_path_kind;
 use protocol::value::private_keys;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
@@ -15,7 +17,7 @@ pub(super) const VERSION: u32 = 2;
 /// The kind of the entry that represents an edit which cannot be located in its file, and therefore
 /// not undone.
 pub(super) const EDIT_KIND: &str = "edit";
-pub(super) const CRONTAB_KIND: &str = "crontab";
+pub(super) const CRONTAB_KIND: &str = Kind::Crontab.name();
 
 /// Everything that one user's agent has recorded on a host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -71,7 +73,8 @@ pub(super) struct Deployment {
     pub(super) resources: IndexMap<ResourceId, ResourceRecord>,
 }
 
-/// The identity of a resource, which does not depend on how a task spells it.
+/// The key under which the ledger stores a resource. It does not depend on how a task spells the
+/// name, and reveals no secret in it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ResourceId {
@@ -449,6 +452,11 @@ impl ResourceId {
         if let ResourceId::Part { container, .. } = self { Some(container) } else { None }
     }
 
+    /// Returns the kind of a resource that is neither a path nor a part.
+    pub(super) fn named_kind(&self) -> Option<Kind> {
+        if let ResourceId::Named { kind, .. } = self { Some(Kind::of(kind)) } else { None }
+    }
+
     pub(super) fn is_path(&self) -> bool {
         matches!(self, ResourceId::Path(_))
     }
@@ -466,8 +474,10 @@ pub(super) fn to_path(text: &str) -> PathBuf {
     .into()
 }
 
-pub(super) fn is_path_kind(kind: &str) -> bool {
-    matches!(kind, "file" | "directory" | "link")
+impl ResourceRecord {
+    pub(super) fn kind(&self) -> Kind {
+        Kind::of(&self.kind)
+    }
 }
 
 impl RecordedContent {

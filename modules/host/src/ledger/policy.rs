@@ -1,4 +1,4 @@
-//! How a task's arguments and the kinds of its resources affect its record.
+//! How a task's arguments affect its record.
 
 use crate::traits::ModuleTraits;
 use protocol::arguments::FromValue;
@@ -26,28 +26,4 @@ pub(super) fn state_argument(args: &Map) -> Option<&str> {
 
 pub(super) fn bool_argument(args: &Map, name: &str) -> Option<bool> {
     bool::from_value(args.get(name)?).ok()
-}
-
-/// Returns true for kinds that their module declares in every successful run, and that belong to
-/// whoever added them last.
-pub(super) fn is_always_declared(kind: &str) -> bool {
-    matches!(kind, "mount" | "port")
-}
-
-/// Returns true for kinds that commands and packages commonly change, and that are quick to
-/// inspect.
-pub(super) fn is_prone_to_side_effects(kind: &str) -> bool {
-    matches!(
-        kind,
-        "container"
-            | "group"
-            | "hostname"
-            | "mount"
-            | "package"
-            | "parameter"
-            | "port"
-            | "service"
-            | "unit"
-            | "user"
-    )
 }

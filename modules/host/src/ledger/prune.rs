@@ -5,8 +5,8 @@
 
 use super::compare::{self, PartIndexCache};
 use super::model::{
-    CRONTAB_KIND, Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceId,
-    ResourceRecord, TaskRecord, TaskStatus, TaskSummary,
+    Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceId, ResourceRecord,
+    TaskRecord, TaskStatus, TaskSummary,
 };
 use super::replay::{self, ModuleRegistry};
 use super::secret_names::MASK;
@@ -15,6 +15,7 @@ use crate::Host;
 use crate::files::display_path;
 use indexmap::IndexMap;
 use protocol::ledger::Run;
+use protocol::model::kind::{Kind, Mechanism};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::ffi::OsString;
@@ -77,12 +78,12 @@ impl Orphan {
 
     /// Returns true if it is a system package, which only `--prune-packages` removes.
     pub fn is_package(&self) -> bool {
-        self.entry.kind == "package"
+        self.entry.kind() == Kind::Package
     }
 
     /// Returns the user's name if the orphan is a user account.
     pub fn user(&self) -> Option<&str> {
-        (self.entry.kind == "user").then_some(&self.change_name)
+        (self.entry.kind() == Kind::User).then_some(&self.change_name)
     }
 
     /// Returns true if its `change_name` is a secret as a whole.
@@ -95,29 +96,30 @@ impl Orphan {
     /// Orders removals so that nothing is removed while another orphan still needs it.
     fn removal_order(&self) -> (u8, std::cmp::Reverse<usize>) {
         let depth = |path: &Path| path.components().count();
-        let phase = match (self.entry.kind.as_str(), self.id.path()) {
+        let phase = match (self.entry.kind(), self.id.path()) {
             (_, Some(path))
-                if super::removal::unit_name(&path).is_some() && self.entry.kind != "directory" =>
+                if super::removal::unit_name(&path).is_some()
+                    && self.entry.kind() != Kind::Directory =>
             {
                 1
             }
             // Removing a part first would make its file look changed.
-            ("file" | "link", _)
+            (Kind::File | Kind::Link, _)
                 if self.entry.removal != RemovalPolicy::IfEmpty && self.entry.account.is_none() =>
             {
                 2
             }
             _ if self.id.container().is_some() => 3,
-            (CRONTAB_KIND, _) => 4,
-            ("user", _) => 5,
+            (Kind::Crontab, _) => 4,
+            (Kind::User, _) => 5,
             // A mount follows its content, and precedes its mount point.
-            ("directory", Some(path)) => return (7, std::cmp::Reverse(2 * depth(&path))),
-            ("mount", _) => {
+            (Kind::Directory, Some(path)) => return (7, std::cmp::Reverse(2 * depth(&path))),
+            (Kind::Mount, _) => {
                 return (7, std::cmp::Reverse(2 * depth(Path::new(&self.change_name)) + 1));
             }
             (_, Some(_)) => 6,
-            ("group", _) => 8,
-            ("package", _) => 9,
+            (Kind::Group, _) => 8,
+            (Kind::Package, _) => 9,
             _ => 0,
         };
         (phase, std::cmp::Reverse(0))
@@ -304,10 +306,9 @@ impl Ledger {
             .filter_map(|orphan| orphan.id.path());
         let units: HashSet<String> =
             unit_files.filter_map(|path| super::removal::unit_name(&path)).collect();
-        for orphan in orphans
-            .iter_mut()
-            .filter(|orphan| orphan.entry.kind == "unit" && units.contains(&orphan.entry.name))
-        {
+        for orphan in orphans.iter_mut().filter(|orphan| {
+            orphan.entry.kind() == Kind::Unit && units.contains(&orphan.entry.name)
+        }) {
             // The unit is removed with its file.
             orphan.retention = Some(Retention::permanent(""));
         }
@@ -325,7 +326,10 @@ fn link_targets(
     let mut ids: HashSet<ResourceId> =
         declarations.iter().flat_map(|declaration| declaration.links.iter().cloned()).collect();
     let is_link = |id: &&ResourceId| {
-        deployment.resources.get(*id).is_some_and(|entry| entry.kind == "link" && !entry.absent)
+        deployment
+            .resources
+            .get(*id)
+            .is_some_and(|entry| entry.kind() == Kind::Link && !entry.absent)
     };
     for link in deployment.declared_ids().into_iter().filter(is_link).filter_map(ResourceId::path) {
         let mut chain = Vec::new();
@@ -388,7 +392,10 @@ impl OrphanSearch<'_> {
             record: TaskRecord {
                 role: task.role.clone(),
                 module: task.module.clone(),
-                args: task.args.clone().filter(|_| needs_arguments && entry.kind != "package"),
+                args: task
+                    .args
+                    .clone()
+                    .filter(|_| needs_arguments && entry.kind() != Kind::Package),
                 environment: task.environment.clone(),
                 directory: task.directory.clone(),
                 task_id: task.task_id.clone(),
@@ -422,7 +429,7 @@ impl OrphanSearch<'_> {
         }
         for required in &mut self.other_deployments {
             // A directory that contains another project's files is kept because it is not empty.
-            if (entry.kind != "directory" || required.ids.contains(id))
+            if (entry.kind() != Kind::Directory || required.ids.contains(id))
                 && required.requires(host, &mut self.containers, deployment, id)
             {
                 let Deployment { project, host: name, .. } = required.deployment;
@@ -438,7 +445,7 @@ impl OrphanSearch<'_> {
             Some(Retention::permanent(format!("prune cannot undo the module `{}`", task.module)))
         };
         match entry.origin {
-            _ if matches!(entry.kind.as_str(), "unit" | "service") => {
+            _ if entry.kind().is_service() => {
                 return Some(Retention::permanent(
                     "prune only stops a service whose unit file this project created",
                 ));
@@ -459,10 +466,10 @@ impl OrphanSearch<'_> {
             Origin::Created => {}
         }
         let traits = (modules.traits)(&task.module);
-        match entry.kind.as_str() {
-            "user" | "group" | CRONTAB_KIND => None,
-            "package" if traits.installs_packages => package_retention(host, entry, task),
-            "mount" if task.module == "mount" && task.args.is_some() => {
+        match entry.kind().mechanism() {
+            Mechanism::User | Mechanism::Group | Mechanism::Crontab => None,
+            Mechanism::Package if traits.installs_packages => package_retention(host, entry, task),
+            Mechanism::Mount if task.module == "mount" && task.args.is_some() => {
                 let mut deployments = self.ledger.deployments.iter();
                 deployments
                     .find_map(|other| super::mount_removal::task_that_uses(other, &entry.name))

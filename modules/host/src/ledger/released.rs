@@ -5,6 +5,7 @@ use crate::ledger::{storage, version1};
 use protocol::change::{Action, Change};
 use protocol::ledger::{ExecutedTask, Ledger, Resource, Run, Task, UndoneTask};
 use protocol::messages::UndeclaredResources;
+use protocol::model::kind::Kind;
 use std::os::unix::fs::MetadataExt;
 
 /// Reads this user's ledger of managed resources; empty if there is none.
@@ -96,7 +97,7 @@ pub fn names(user: &str) -> UndeclaredResources {
 
 /// Returns true if a created resource still exists. Only paths are checked on the host.
 fn still_exists(resource: &Resource) -> bool {
-    let is_file = matches!(resource.kind.as_str(), "file" | "directory" | "link");
+    let is_file = Kind::of(&resource.kind).is_path();
     !resource.absent && (!is_file || std::fs::symlink_metadata(&resource.name).is_ok())
 }
 
@@ -113,7 +114,7 @@ pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
 /// are still as the last run left them: a later task of that run may have edited them further.
 pub fn retain_touched(changes: &mut Vec<Change>) {
     let changes_content = |change: &Change| {
-        change.kind == "file"
+        Kind::of(&change.kind) == Kind::File
             && change.action == Action::Update
             && change.fields.iter().any(|f| f.name == "content")
     };
@@ -143,7 +144,7 @@ pub fn retain_touched(changes: &mut Vec<Change>) {
 /// Returns a file resource's size and mtime, to detect later edits; `None` for other kinds and for
 /// absent files.
 pub fn mark(resource: &Resource) -> Option<String> {
-    if resource.kind != "file" || resource.absent {
+    if Kind::of(&resource.kind) != Kind::File || resource.absent {
         return None;
     }
     let stat = std::fs::symlink_metadata(&resource.name).ok()?;

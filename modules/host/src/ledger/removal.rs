@@ -1,6 +1,6 @@
 //! Removes orphans, unless they have changed since the project recorded them.
 
-use super::model::{CRONTAB_KIND, RemovalPolicy, ResourceId};
+use super::model::{RemovalPolicy, ResourceId};
 use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
 use super::{compare, mount_removal, policy};
@@ -11,6 +11,7 @@ use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
 use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
+use protocol::model::kind::{Kind, Mechanism};
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
@@ -64,17 +65,17 @@ pub(super) fn prepare(
 ) -> Result<Vec<RemovalStep>, ModuleError> {
     let mut steps = Vec::new();
     for orphan in orphans {
-        steps.push(match (&orphan.retention, orphan.entry.kind.as_str()) {
+        steps.push(match (&orphan.retention, orphan.entry.kind().mechanism()) {
             (Some(retention), _) => RemovalStep::Keep(retention.clone()),
-            (None, "package") if removes_packages => RemovalStep::RemovedByOtherStep,
-            (None, "package") => RemovalStep::Keep(Retention::temporary(
+            (None, Mechanism::Package) if removes_packages => RemovalStep::RemovedByOtherStep,
+            (None, Mechanism::Package) => RemovalStep::Keep(Retention::temporary(
                 "packages are removed with `--prune-packages`",
             )),
-            (None, "user") => prepare_user(host, orphan)?,
-            (None, "group") => prepare_group(host, orphan)?,
-            (None, "port") => RemovalStep::RemovePort,
-            (None, "mount") => RemovalStep::RemoveMount,
-            (None, kind) if kind != CRONTAB_KIND && orphan.id.is_named() => {
+            (None, Mechanism::User) => prepare_user(host, orphan)?,
+            (None, Mechanism::Group) => prepare_group(host, orphan)?,
+            (None, Mechanism::AnyFirewall) => RemovalStep::RemovePort,
+            (None, Mechanism::Mount) => RemovalStep::RemoveMount,
+            (None, mechanism) if mechanism != Mechanism::Crontab && orphan.id.is_named() => {
                 prepare_module_removal(host, modules, orphan, orphans)
             }
             (None, _) => RemovalStep::Delete,
@@ -82,7 +83,7 @@ pub(super) fn prepare(
     }
     prepare_packages(host, modules, orphans, &mut steps);
     for (orphan, step) in
-        orphans.iter().zip(&mut steps).filter(|(orphan, _)| orphan.entry.kind != "package")
+        orphans.iter().zip(&mut steps).filter(|(orphan, _)| orphan.entry.kind() != Kind::Package)
     {
         // `prepare_user` has already compared users that have a recorded profile. A container that
         // has merely stopped still counts as unchanged.
@@ -364,7 +365,8 @@ fn remove_path(
     let path_as_written = path_for_change(host, orphan, path);
     let is_from_unit_module =
         orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
-    let unit = unit_name(path).filter(|_| orphan.entry.kind != "directory" && host.runs_systemd());
+    let unit =
+        unit_name(path).filter(|_| orphan.entry.kind() != Kind::Directory && host.runs_systemd());
     match (
         orphan.record.arguments().filter(|_| is_from_unit_module && !orphan.is_unit_declared),
         unit,
@@ -375,7 +377,9 @@ fn remove_path(
         }
         // A template unit cannot be stopped itself, and a declared unit has another file now.
         (None, Some(unit))
-            if orphan.is_unit_declared || unit.contains("@.") || orphan.entry.kind == "link" =>
+            if orphan.is_unit_declared
+                || unit.contains("@.")
+                || orphan.entry.kind() == Kind::Link =>
         {
             delete(host, &orphan.id, path_as_written, "")?;
             host.units(Scope::System).daemon_reload_if_needed()?;
@@ -401,7 +405,7 @@ fn reason_to_keep(
     path: &Path,
 ) -> Result<Option<String>, ModuleError> {
     let entry = &orphan.entry;
-    if entry.kind == "directory" && mount_removal::is_planned_unmounted(host, path) {
+    if entry.kind() == Kind::Directory && mount_removal::is_planned_unmounted(host, path) {
         // A plan cannot see below a mount. The project created the directory empty, and the apply
         // checks it again.
         host.replace_directory(path, None)?;

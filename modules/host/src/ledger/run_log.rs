@@ -18,6 +18,7 @@ use crate::Host;
 use crate::state_files::{pending_handlers, store};
 use protocol::ledger::{Run, TaskOwner};
 use protocol::messages::{PendingHandler, Response, Status};
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::wire::{Completion, Encoded, Operation, Request};
 use serde::{Deserialize, Serialize};
@@ -208,7 +209,7 @@ impl RunLog {
             .map(|finding| &finding.claim);
         let user = |claim: &Claim| {
             if let ResourceId::Named { kind, key } = &claim.id {
-                (kind == "user").then(|| key.clone())
+                (Kind::of(kind) == Kind::User).then(|| key.clone())
             } else {
                 None
             }

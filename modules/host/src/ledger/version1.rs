@@ -4,14 +4,15 @@
 mod modules;
 
 use super::model::{
-    CRONTAB_KIND, Claim, Deployment, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin,
-    RecordedContent, RemovalPolicy, ResourceId, ResourceRecord, TaskRecord, TaskStatus, VERSION,
-    digest, is_path_kind,
+    Claim, Deployment, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin, RecordedContent,
+    RemovalPolicy, ResourceId, ResourceRecord, TaskRecord, TaskStatus, VERSION, digest,
+    is_path_kind,
 };
 use super::prune::Orphan;
 use super::tracker::{Declaration, Finding, edit_id, size_and_mtime};
 use protocol::ledger::{self as v1, ExecutedTask, Resource, TaskMetadata, TaskOwner, UndoneTask};
 use protocol::messages::{RetainedResource, UndoRequest};
+use protocol::model::kind::Kind;
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -33,7 +34,7 @@ fn migrate_resource(
     let id = id_of(resource);
     let owns_files = modules::owns_files(&task.module);
     let holds_part = modules::edits_part_of_file(&task.module)
-        && matches!(resource.kind.as_str(), "file" | CRONTAB_KIND);
+        && matches!(Kind::of(&resource.kind), Kind::File | Kind::Crontab);
     // Format 1 marked a file as created (`made`), for all of its tasks, once any of them had added
     // a part. Only `whole` proves that the project created the file itself.
     let origin = match (resource.made, edited.contains(&id)) {
@@ -42,15 +43,15 @@ fn migrate_resource(
         (true, _) if id.path().is_some_and(|path| path.is_relative()) => Origin::Unknown,
         (true, _) => Origin::Created,
     };
-    let content = match resource.kind.as_str() {
-        "link" => task.argument("src").map(|target| RecordedContent::of_text(target, false)),
+    let content = match Kind::of(&resource.kind) {
+        Kind::Link => task.argument("src").map(|target| RecordedContent::of_text(target, false)),
         _ => resource
             .mark
             .clone()
             .map(|mark| RecordedContent { file_stamp: Some(mark), ..RecordedContent::default() }),
     };
-    let removal = match resource.kind.as_str() {
-        "directory" => RemovalPolicy::IfEmpty,
+    let removal = match Kind::of(&resource.kind) {
+        Kind::Directory => RemovalPolicy::IfEmpty,
         _ if holds_part => RemovalPolicy::IfEmpty,
         _ if owns_files => RemovalPolicy::IfUnchanged,
         _ => RemovalPolicy::Never,
@@ -69,9 +70,15 @@ fn migrate_resource(
     };
     // Only the modules of these kinds report their resources in every run, and a package may be a
     // dependency.
-    let is_named_by_task = match resource.kind.as_str() {
-        "user" | "group" | "unit" | "port" | "container" | "network" | "mount" => true,
-        "package" => {
+    let is_named_by_task = match Kind::of(&resource.kind) {
+        Kind::User
+        | Kind::Group
+        | Kind::Unit
+        | Kind::Port
+        | Kind::Container
+        | Kind::Network
+        | Kind::Mount => true,
+        Kind::Package => {
             task.args.as_ref().is_none_or(|args| args.to_string().contains(&resource.name))
         }
         _ => id.is_path() && owns_files,
@@ -117,7 +124,7 @@ impl Ledger {
         let part_tasks = tasks.iter().filter(|task| modules::edits_part_of_file(&task.module));
         let edited: HashSet<ResourceId> = part_tasks
             .flat_map(|task| &task.resources)
-            .filter(|r| r.kind != "directory")
+            .filter(|r| Kind::of(&r.kind) != Kind::Directory)
             .map(id_of)
             .collect();
         for task in tasks {

@@ -21,6 +21,8 @@ use crate::firewall::{Backend, OpenPorts};
 use crate::state_files::run_lock::{ancestor_pids, boot_id, monotonic_secs, process_start_time};
 use crate::state_files::store;
 use protocol::change::Change;
+use protocol::model::kind::Mechanism;
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::fs::{self, File};
 use std::path::Path;
@@ -232,23 +234,21 @@ impl Host {
         directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
-        let resource_label = format!("{} {}", change.kind, change.name);
-        match change.kind.as_str() {
+        let resource = ResourceId::of_change(change);
+        match resource.kind().mechanism() {
             // The command's other effects are unknown, and running it again would not undo them.
-            "command" => {
+            Mechanism::Command => {
                 if let Some(backend) = classify_login_command(&change.name).flatten()
                     && let Some(command) = self.back_up_firewall(backend, directory, steps)?
                 {
-                    steps.push(RollbackStep {
-                        phase: RollbackPhase::Firewall,
-                        command,
-                        resource_label,
-                    });
+                    steps.push(RollbackStep { phase: RollbackPhase::Firewall, command, resource });
                 }
             }
-            "user" => steps.extend(self.account_restore_command(&change.name)?.map(|command| {
-                RollbackStep { phase: RollbackPhase::System, command, resource_label }
-            })),
+            Mechanism::User => {
+                steps.extend(self.account_restore_command(&change.name)?.map(|command| {
+                    RollbackStep { phase: RollbackPhase::System, command, resource }
+                }))
+            }
             _ => self.back_up_resource(change, directory, steps)?,
         }
         if let Some(backend) = enabled_firewall(change) {

@@ -11,6 +11,7 @@ use super::login_changes::{
 };
 use super::login_state::is_listening;
 use super::restore_commands::{RollbackPhase, RollbackStep};
+use protocol::model::kind::Kind;
 use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -42,12 +43,12 @@ impl Lockout {
 
     /// Returns true if the change that `step` undoes can cause this lockout.
     pub(super) fn may_be_caused_by(self, step: &RollbackStep) -> bool {
-        let (kind, name) = step.resource_label.split_once(' ').unwrap_or_default();
+        let (kind, name) = (step.resource.kind(), step.resource.name.as_str());
         match (self, step.phase) {
             (Lockout::ConnectionCut, RollbackPhase::Firewall) => true,
             (Lockout::ConnectionCut, RollbackPhase::Path) => is_network_path(name),
             (Lockout::ConnectionCut, RollbackPhase::Service) => is_network_unit(name),
-            (Lockout::ConnectionCut, RollbackPhase::System) => kind == "parameter",
+            (Lockout::ConnectionCut, RollbackPhase::System) => kind == Kind::Parameter,
             (Lockout::SshServerDown, RollbackPhase::Path) => is_ssh_server_path(name),
             (Lockout::SshServerDown, RollbackPhase::Service) => is_ssh_server_unit(name),
             (Lockout::SshServerDown, RollbackPhase::System | RollbackPhase::Firewall) => false,
@@ -238,6 +239,7 @@ mod tests {
     #[test]
     fn credentials_are_never_rolled_back_without_the_controller() {
         use Lockout::{ConnectionCut, SshServerDown};
+        use protocol::model::resource::ResourceId;
         for (phase, what, expected) in [
             (RollbackPhase::Path, "file /root/.ssh/authorized_keys", &[][..]),
             (RollbackPhase::Path, "file /etc/ssh/authorized_keys/bob", &[]),
@@ -252,8 +254,11 @@ mod tests {
             (RollbackPhase::Service, "unit wg-quick@wg0.service", &[ConnectionCut]),
             (RollbackPhase::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
         ] {
-            let put =
-                RollbackStep { phase, command: String::new(), resource_label: what.to_owned() };
+            let put = RollbackStep {
+                phase,
+                command: String::new(),
+                resource: ResourceId::from_label(what),
+            };
             let lockouts: Vec<_> =
                 Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
             assert_eq!(lockouts, expected, "{what}");

@@ -5,6 +5,7 @@ use crate::command::quoted;
 use crate::firewall::Backend;
 use crate::{Command, Host};
 use protocol::change::Change;
+use protocol::model::kind::{Kind, Mechanism};
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
@@ -35,15 +36,15 @@ impl Host {
         change: &Change,
     ) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
-        match change.kind.as_str() {
-            "unit" | "service" => Ok(RULE_LOADING_UNITS
+        match Kind::of(&change.kind).mechanism() {
+            Mechanism::Systemd | Mechanism::InitScript => Ok(RULE_LOADING_UNITS
                 .iter()
                 .find(|(name, _)| *name == unit)
                 .map(|(_, backend)| *backend)),
-            "rule" | "chain" => Ok(Some(Backend::Iptables)),
-            "firewall" | "firewall rule" => Ok(Some(Backend::Ufw)),
-            "firewalld" | "firewalld zone" => Ok(Some(Backend::Firewalld)),
-            "port" => self.firewall().detect(),
+            Mechanism::Iptables => Ok(Some(Backend::Iptables)),
+            Mechanism::Ufw => Ok(Some(Backend::Ufw)),
+            Mechanism::Firewalld => Ok(Some(Backend::Firewalld)),
+            Mechanism::AnyFirewall => self.firewall().detect(),
             _ => Ok(None),
         }
     }

@@ -4,6 +4,7 @@
 use super::login::{Login, controller_login};
 use crate::firewall::Backend;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use std::fs;
 use std::path::Path;
 
@@ -177,35 +178,35 @@ pub(super) fn may_lock_out(change: &Change) -> bool {
             .iter()
             .any(|f| f.name == field && f.after.as_str().is_some_and(|w| values.contains(&w)))
     };
-    match change.kind.as_str() {
-        "file" | "directory" | "link" => {
-            path_affects_login(name) || !creates && contains_login_path(name)
-        }
-        "unit" | "service" => unit_affects_login(name),
-        "firewall" => {
+    match Kind::of(&change.kind) {
+        kind if kind.is_path() => path_affects_login(name) || !creates && contains_login_path(name),
+        kind if kind.is_service() => unit_affects_login(name),
+        Kind::Ufw => {
             !changes_to("state", &["disabled"])
                 && !change.fields.iter().any(|field| field.name == "logging")
         }
-        "firewall rule" => {
+        Kind::UfwRule => {
             !(creates && ["allow ", "limit ", "route "].iter().any(|word| name.starts_with(word)))
         }
-        "firewalld" => !(creates && [" port ", " service "].iter().any(|kind| name.contains(kind))),
-        "firewalld zone" | "chain" => !creates,
-        "rule" => !(creates && name.contains("-j ACCEPT")),
-        "port" => change.action == Action::Delete,
-        "connection" => true,
-        "parameter" => name.starts_with("net.ipv4.conf.") || name.starts_with("net.ipv6."),
+        Kind::Firewalld => {
+            !(creates && [" port ", " service "].iter().any(|kind| name.contains(kind)))
+        }
+        Kind::FirewalldZone | Kind::IptablesChain => !creates,
+        Kind::IptablesRule => !(creates && name.contains("-j ACCEPT")),
+        Kind::Port => change.action == Action::Delete,
+        Kind::Connection => true,
+        Kind::Parameter => name.starts_with("net.ipv4.conf.") || name.starts_with("net.ipv6."),
         // As soon as it is installed, firewalld rejects traffic that no rule allows, at least on
         // Debian.
-        "package" => {
+        Kind::Package => {
             change.action == Action::Delete
                 && LOGIN_PACKAGES.contains(&crate::packages::without_architecture(name))
                 || creates && name == "firewalld"
         }
-        "user" => name == "root" || controller_login().is_none_or(|login| login.user == name),
+        Kind::User => name == "root" || controller_login().is_none_or(|login| login.user == name),
         // The sshd and sudo configurations may refer to the group.
-        "group" => !creates,
-        "command" => classify_login_command(name).is_some(),
+        Kind::Group => !creates,
+        Kind::Command => classify_login_command(name).is_some(),
         _ => false,
     }
 }
@@ -307,14 +308,14 @@ pub fn may_affect_logins(line: &str) -> bool {
 /// Returns the firewall that this change enables or makes deny by default, if any.
 pub(super) fn enabled_firewall(change: &Change) -> Option<Backend> {
     let name = change.name.strip_suffix(".service").unwrap_or(&change.name);
-    let (backend, fields) = match (change.kind.as_str(), name) {
-        ("firewall", _) => (Backend::Ufw, ["state", "default"]),
-        ("unit" | "service", "ufw") => (Backend::Ufw, ["state", ""]),
-        ("unit" | "service", "firewalld") => (Backend::Firewalld, ["state", ""]),
-        ("package", "firewalld") if change.action == Action::Create => {
+    let (backend, fields) = match (Kind::of(&change.kind), name) {
+        (Kind::Ufw, _) => (Backend::Ufw, ["state", "default"]),
+        (Kind::Unit | Kind::Service, "ufw") => (Backend::Ufw, ["state", ""]),
+        (Kind::Unit | Kind::Service, "firewalld") => (Backend::Firewalld, ["state", ""]),
+        (Kind::Package, "firewalld") if change.action == Action::Create => {
             return Some(Backend::Firewalld);
         }
-        ("chain", _) => (Backend::Iptables, ["policy", ""]),
+        (Kind::IptablesChain, _) => (Backend::Iptables, ["policy", ""]),
         _ => return None,
     };
     let restrictive_values = ["enabled", "deny", "reject", "started", "restarted", "DROP"];

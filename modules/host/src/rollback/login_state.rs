@@ -4,6 +4,8 @@
 use super::restore_commands::{RollbackPhase, RollbackStep};
 use crate::Host;
 use crate::command::quoted;
+use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
@@ -195,19 +197,15 @@ impl LoginState {
                 None => format!("rm -f -- {}", quoted(&name)),
                 Some(before) => before.restore_command(&name, directory, steps.len())?,
             };
-            let resource_label = format!(
-                "{} {name}",
-                if before.or(after).is_some_and(|entry| entry.is_directory) {
-                    "directory"
-                } else {
-                    "file"
-                }
-            );
+            let is_directory = before.or(after).is_some_and(|entry| entry.is_directory);
+            let resource =
+                ResourceId::new(if is_directory { Kind::Directory } else { Kind::File }, name);
             // The first backup holds the original state.
-            if !steps.iter().any(|step| {
-                step.phase == RollbackPhase::Path && step.resource_label == resource_label
-            }) {
-                steps.push(RollbackStep { phase: RollbackPhase::Path, command, resource_label });
+            if !steps
+                .iter()
+                .any(|step| step.phase == RollbackPhase::Path && step.resource == resource)
+            {
+                steps.push(RollbackStep { phase: RollbackPhase::Path, command, resource });
             }
         }
         let changed_accounts =
@@ -215,7 +213,7 @@ impl LoginState {
         steps.extend(changed_accounts.map(|(name, line)| RollbackStep {
             phase: RollbackPhase::System,
             command: line.clone(),
-            resource_label: format!("user {name}"),
+            resource: ResourceId::new(Kind::User, name),
         }));
         if needs_sshd_restart {
             let line = "systemctl restart ssh 2>/dev/null || systemctl restart sshd 2>/dev/null || service ssh restart 2>/dev/null || \
@@ -223,7 +221,7 @@ impl LoginState {
             steps.push(RollbackStep {
                 phase: RollbackPhase::Service,
                 command: line.into(),
-                resource_label: "service ssh".into(),
+                resource: ResourceId::new(Kind::Service, "ssh"),
             });
         }
         Ok(())

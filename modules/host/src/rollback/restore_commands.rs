@@ -3,6 +3,8 @@
 use crate::command::quoted;
 use crate::{Command, Host};
 use protocol::change::{Action, Change, Field};
+use protocol::model::kind::{Kind, Mechanism};
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
 use std::fs;
@@ -28,30 +30,31 @@ pub(super) struct RollbackStep {
     /// The shell command that undoes the change.
     #[serde(rename = "line")]
     pub(super) command: String,
-    /// The resource's kind and name.
-    #[serde(rename = "what")]
-    pub(super) resource_label: String,
+    /// The resource that the command restores.
+    #[serde(rename = "what", with = "protocol::model::resource::as_label")]
+    pub(super) resource: ResourceId,
 }
 
 /// Returns true if a change can be rolled back. A command qualifies only with `reruns_command`,
 /// because running it again applies the restored state.
 pub(super) fn can_roll_back(change: &Change, reruns_command: bool) -> bool {
-    let restorable_kinds = [
-        "file",
-        "directory",
-        "link",
-        "unit",
-        "service",
-        "parameter",
-        "mount",
-        "port",
-        "rule",
-        "chain",
-    ];
-    let firewalls = ["firewall", "firewall rule", "firewalld", "firewalld zone"];
-    restorable_kinds.contains(&change.kind.as_str())
-        || firewalls.contains(&change.kind.as_str())
-        || reruns_command && change.kind == "command"
+    match Kind::of(&change.kind).mechanism() {
+        Mechanism::Path
+        | Mechanism::Systemd
+        | Mechanism::InitScript
+        | Mechanism::Sysctl
+        | Mechanism::Mount
+        | Mechanism::AnyFirewall
+        | Mechanism::Iptables
+        | Mechanism::Ufw
+        | Mechanism::Firewalld => true,
+        Mechanism::Command => reruns_command,
+        Mechanism::User
+        | Mechanism::Group
+        | Mechanism::Crontab
+        | Mechanism::Package
+        | Mechanism::Module => false,
+    }
 }
 
 /// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group
@@ -111,25 +114,21 @@ impl Host {
         directory: &Path,
         steps: &mut Vec<RollbackStep>,
     ) -> Result<(), ModuleError> {
-        let resource_label = format!("{} {}", change.kind, change.name);
+        let resource = ResourceId::of_change(change);
         if let Some(backend) = self.firewall_affected_by(change)?
             && let Some(command) = self.back_up_firewall(backend, directory, steps)?
         {
             steps.push(RollbackStep {
                 phase: RollbackPhase::Firewall,
                 command,
-                resource_label: resource_label.clone(),
+                resource: resource.clone(),
             });
         }
         let number = steps.len();
-        let (phase, line) = match change.kind.as_str() {
-            "file" | "directory" | "link" => {
+        let (phase, line) = match resource.kind().mechanism() {
+            Mechanism::Path => {
                 if steps.iter().any(|step| {
-                    step.phase == RollbackPhase::Path
-                        && step
-                            .resource_label
-                            .split_once(' ')
-                            .is_some_and(|(_, name)| name == change.name)
+                    step.phase == RollbackPhase::Path && step.resource.name == change.name
                 }) {
                     return Ok(());
                 }
@@ -146,14 +145,16 @@ impl Host {
                     }),
                 )
             }
-            "unit" | "service" => (RollbackPhase::Service, undo_service_commands(change)),
-            "command" => (RollbackPhase::Service, Some(change.name.clone())),
-            "parameter" => (RollbackPhase::System, undo_sysctl_command(change)),
-            "mount" => (RollbackPhase::System, undo_mount_command(change)),
+            Mechanism::Systemd | Mechanism::InitScript => {
+                (RollbackPhase::Service, undo_service_commands(change))
+            }
+            Mechanism::Command => (RollbackPhase::Service, Some(change.name.clone())),
+            Mechanism::Sysctl => (RollbackPhase::System, undo_sysctl_command(change)),
+            Mechanism::Mount => (RollbackPhase::System, undo_mount_command(change)),
             _ => return Ok(()),
         };
         if let Some(command) = line.filter(|line| !steps.iter().any(|step| step.command == *line)) {
-            steps.push(RollbackStep { phase, command, resource_label });
+            steps.push(RollbackStep { phase, command, resource });
         }
         Ok(())
     }
@@ -168,7 +169,7 @@ impl Host {
     ) -> Result<String, ModuleError> {
         let name = quoted(&change.name);
         let Ok(stat) = fs::symlink_metadata(&change.name) else {
-            return Ok(if change.kind == "directory" {
+            return Ok(if Kind::of(&change.kind) == Kind::Directory {
                 format!("rmdir -- {name}")
             } else {
                 format!("rm -f -- {name}")
@@ -185,7 +186,7 @@ impl Host {
         // Writes follow the link, so it is the target that changes.
         let real = fs::canonicalize(&change.name)
             .ok()
-            .filter(|_| stat.is_symlink() && change.kind == "file");
+            .filter(|_| stat.is_symlink() && Kind::of(&change.kind) == Kind::File);
         let (from, name) = real.map_or_else(
             || (change.name.clone(), name),
             |real| (real.display().to_string(), quoted(&real.display().to_string())),
@@ -218,7 +219,7 @@ fn undo_sysctl_command(change: &Change) -> Option<String> {
 /// state; `None` if there is nothing to revert.
 fn undo_service_commands(change: &Change) -> Option<String> {
     let name = quoted(&change.name);
-    let is_unit = change.kind == "unit";
+    let is_unit = Kind::of(&change.kind) == Kind::Unit;
     let service_command = |verb: &str| {
         if is_unit {
             format!("systemctl {verb} -- {name}")

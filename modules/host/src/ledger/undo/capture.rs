@@ -16,6 +16,8 @@ use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::model::kind::{Kind, Mechanism};
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::protection::removed_home;
 use protocol::value::Value;
@@ -518,24 +520,24 @@ impl Recorder<'_> {
         {
             return;
         }
-        let label = format!("{kind} {name}");
-        match kind.as_str() {
-            "unit" => match self.capture.manager {
+        let label = ResourceId::of_change(change).label();
+        match Kind::of(kind).mechanism() {
+            Mechanism::Systemd => match self.capture.manager {
                 Some(manager) => {
                     self.add_service(Resource::Service(manager, full_unit_name(name)), change)
                 }
                 None => self.add_irreversible(&label, UNSUPPORTED_REASON),
             },
             // On macOS, this is the kind of launchd's services.
-            "service" if cfg!(target_os = "linux") => {
+            Mechanism::InitScript if cfg!(target_os = "linux") => {
                 self.add_service(
                     Resource::Service(ServiceManager::InitScripts, name.clone()),
                     change,
                 );
             }
-            "user" => self.watch_user(change),
-            "group" => self.watch_group(change),
-            "crontab" => {
+            Mechanism::User => self.watch_user(change),
+            Mechanism::Group => self.watch_group(change),
+            Mechanism::Crontab => {
                 // Tasks may name the agent's user or leave it out.
                 let current_user =
                     self.host.account_lookup().user_name(rustix::process::geteuid().as_raw());
@@ -546,26 +548,31 @@ impl Recorder<'_> {
                 self.writer.has_secret_cron_entry |= self.host.secret;
             }
             // `before_parameter_change` records it.
-            "parameter" => {}
-            "mount" => self.watch(Resource::Mount(name.clone()), ObserveOptions::CONTENT),
-            "package" => match change.fields.iter().find(|field| field.name == "version") {
-                Some(version) => {
-                    let state = |value: &Value| {
-                        (*value != Value::Null).then(|| fields([("version", value.to_string())]))
-                    };
-                    let (before, after) = (state(&version.before), state(&version.after));
-                    self.add_transition(Resource::Package(name.clone()), before, after);
+            Mechanism::Sysctl => {}
+            Mechanism::Mount => self.watch(Resource::Mount(name.clone()), ObserveOptions::CONTENT),
+            Mechanism::Package => {
+                match change.fields.iter().find(|field| field.name == "version") {
+                    Some(version) => {
+                        let state = |value: &Value| {
+                            (*value != Value::Null)
+                                .then(|| fields([("version", value.to_string())]))
+                        };
+                        let (before, after) = (state(&version.before), state(&version.after));
+                        self.add_transition(Resource::Package(name.clone()), before, after);
+                    }
+                    None => {
+                        self.add_irreversible(&format!("the mark of {label}"), UNSUPPORTED_REASON)
+                    }
                 }
-                None => self.add_irreversible(&format!("the mark of {label}"), UNSUPPORTED_REASON),
-            },
-            "rule" | "chain" => {
+            }
+            Mechanism::Iptables => {
                 for program in ["iptables", "ip6tables"] {
                     if program == "iptables" || self.host.has_program("ip6tables-save") {
                         self.watch(Resource::Iptables(program.to_owned()), ObserveOptions::CONTENT);
                     }
                 }
             }
-            "firewall" | "firewall rule" => self.watch_ufw(),
+            Mechanism::Ufw => self.watch_ufw(),
             _ => self.add_irreversible(&label, UNSUPPORTED_REASON),
         }
     }
