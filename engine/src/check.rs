@@ -76,6 +76,7 @@ pub fn check(
     if let Some(inventory) = inventory {
         walker.variable_usage.define_inventory_variables(inventory);
         walker.conditions.record_inventory_types(inventory);
+        walker.warn_once(run::rules::unstable::unknown_kind_warnings(inventory, None));
     }
     for name in extra_var_names {
         walker.variable_usage.define(name);

@@ -5,9 +5,11 @@ use crate::{HostResult, Plan, PlannedChange, PlannedResult};
 use indexmap::{IndexMap, IndexSet};
 use language::printable::truncated_value;
 use protocol::change::Action;
-use protocol::protection::{Destruction, Protection};
+use protocol::model::kind::Kind;
+use protocol::protection::{Destruction, Protection, pattern_path};
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
+use std::path::Path;
 
 /// The number of hosts that a message names. The others are counted.
 const MAX_NAMED_HOSTS: usize = 3;
@@ -128,7 +130,7 @@ impl PlannedChange {
 
     /// Returns the home directory that the change removes together with its user.
     pub fn removed_home(&self) -> Option<&str> {
-        if self.action != Action::Delete || self.kind != "user" {
+        if self.action != Action::Delete || Kind::of(&self.kind) != Kind::User {
             return None;
         }
         self.fields.iter().find(|field| field.name == "home")?.before.as_str()
@@ -183,9 +185,11 @@ pub fn check_protection<E>(
         }
         for change in destructive {
             let home = || protection.pattern_for("directory", change.removed_home()?);
-            // A plan that cannot examine a path names it after the module `file`.
-            let kind =
-                if row.is_unknown() && change.kind == "file" { "directory" } else { &change.kind };
+            let kind = if may_be_directory(row, change, &protection) {
+                Kind::Directory.name()
+            } else {
+                &change.kind
+            };
             if let Some(pattern) = protection.pattern_for(kind, &change.name).or_else(home) {
                 let violation = format!("{} (protected by `{pattern}`)", describe(row, change));
                 violations.entry(violation).or_default().insert(row.machine(host));
@@ -193,6 +197,18 @@ pub fn check_protection<E>(
         }
     }
     Ok(Verdict::from_violations(rule.to_owned(), violations))
+}
+
+/// Returns true if a path that was not examined, and is therefore called a file, must be treated as
+/// a directory. A diff examines no path, but one with a protected path below it is no file.
+fn may_be_directory(row: &PlannedResult, change: &PlannedChange, protection: &Protection) -> bool {
+    let was_examined = change.fields.iter().any(|field| field.before != Value::Null);
+    let has_protected_content = || {
+        let mut paths = protection.patterns.iter().filter_map(|pattern| pattern_path(pattern));
+        paths.any(|path| Path::new(path).starts_with(&change.name))
+    };
+    Kind::of(&change.kind) == Kind::File
+        && (row.is_unknown() || !was_examined && has_protected_content())
 }
 
 /// Describes a change as `remove file /etc/motd`.

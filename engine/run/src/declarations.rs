@@ -18,6 +18,7 @@ pub use compare::{Comparison, compare};
 use language::confinement::{Identity, IdentityBuilder};
 pub use preflight::Preflight;
 use protocol::change::Action;
+use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 pub(crate) use snapshot::{RecordedResult, asks_for_version};
 pub use snapshot::{Snapshot, SnapshotRecorder};
@@ -45,11 +46,18 @@ pub(crate) enum Category {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Declaration {
     pub(crate) category: Category,
-    /// Identifies the resource in both revisions. Unlike `name`, it is never shown.
+    /// Matches the resource in both revisions, even if its name is secret. It is never shown.
     pub(crate) key: String,
-    pub(crate) kind: String,
-    pub(crate) name: String,
-    /// The name that a live plan shows, if the snapshot says that `name` is an alias.
+    pub(crate) resource: ResourceId,
+    /// True if the task affects only a part or an aspect of the resource.
+    pub(crate) is_partial: bool,
+    /// True if the task removes a part of the resource.
+    pub(crate) removes_part: bool,
+    /// The attributes that name the part.
+    pub(crate) part_attributes: Vec<String>,
+    /// The digests of the settings that the resource must be replaced to get.
+    pub(crate) fixed_settings: Vec<String>,
+    /// The name that a live plan shows, if the snapshot says that the resource's name is an alias.
     pub(crate) real_name: Option<String>,
     /// What an apply does if the declaration is new.
     pub(crate) action: Action,
@@ -64,7 +72,6 @@ pub(crate) struct Declaration {
     pub(crate) unknown_reason: Option<String>,
     /// Why the task cannot be evaluated in full.
     pub(crate) error: Option<String>,
-    pub(crate) delegate: Option<String>,
     /// True for a handler that every apply may trigger, for example because a command notifies it.
     pub(crate) is_recurring: bool,
     pub(crate) origin: Origin,
@@ -120,8 +127,11 @@ impl Declaration {
         Declaration {
             category,
             key: kind.to_owned(),
-            kind: kind.to_owned(),
-            name,
+            resource: ResourceId::named(kind, name),
+            is_partial: false,
+            removes_part: false,
+            part_attributes: Vec::new(),
+            fixed_settings: Vec::new(),
             real_name: None,
             action: if category == Category::Command { Action::Run } else { Action::Update },
             attributes: Vec::new(),
@@ -129,7 +139,6 @@ impl Declaration {
             unknown_inputs: BTreeMap::new(),
             unknown_reason: None,
             error: None,
-            delegate: None,
             is_recurring: false,
             origin: Origin::default(),
         }

@@ -3,10 +3,14 @@
 //! They are read from the inventory alone and are never rendered, so that neither a playbook, `-e`
 //! nor a host's facts can lift a restriction.
 
+#[doc(hidden)]
+pub mod unstable;
+
 use inventory::{Inventory, PlaybookVars, Var};
 use language::diagnostic::{Diagnostic, Result};
 use protocol::arguments::FromValue;
-use protocol::protection::{Protection, is_path_kind, pattern_path};
+use protocol::model::resource::ResourceId;
+use protocol::protection::{Protection, pattern_path};
 use protocol::value::Value;
 
 /// The variable that lists the resources that must not be removed or replaced.
@@ -84,7 +88,7 @@ fn parse_protect_patterns(value: &Value) -> Result<Vec<String>, String> {
             return Err(malformed());
         }
         let pattern = format!("{kind} {}", name.trim());
-        let needs_path = is_path_kind(kind) && !pattern.starts_with("file system ");
+        let needs_path = ResourceId::from_label(&pattern).kind().is_path();
         if needs_path && name.trim() != "*" && pattern_path(&pattern).is_none() {
             return Err(format!("has the entry `{entry}`, whose path is not absolute"));
         }
@@ -94,11 +98,15 @@ fn parse_protect_patterns(value: &Value) -> Result<Vec<String>, String> {
 }
 
 fn invalid_value(name: &str, var: &Var, host: &str, reason: &str) -> Box<Diagnostic> {
-    let error = Diagnostic::input(format!("`{name}` of {host} {reason}"));
-    Box::new(match var {
-        Var::Source(node) => error.at(node.place()),
-        Var::Data(_) => error,
-    })
+    Box::new(located_at(Diagnostic::input(format!("`{name}` of {host} {reason}")), var))
+}
+
+/// Points a diagnostic at a variable's definition, if that is in a file.
+fn located_at(diagnostic: Diagnostic, var: &Var) -> Diagnostic {
+    match var {
+        Var::Source(node) => diagnostic.at(node.place()),
+        Var::Data(_) => diagnostic,
+    }
 }
 
 #[cfg(test)]

@@ -14,6 +14,8 @@ use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name,
 };
 use run::graph::check::{has_template, variable_syntax_error};
+use run::rules::PROTECT;
+use run::rules::unstable::unknown_kinds_in;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -262,6 +264,19 @@ impl<'a> Checker<'a> {
             ["group_vars", "host_vars"].iter().flat_map(|kind| data_files_below(&dir.join(kind)))
         {
             self.read_variable_file(&file);
+            let vars = self.loader.load_variables(&file);
+            for (_, node) in vars.iter().flatten().filter(|(name, _)| name == PROTECT) {
+                self.warn_once(unknown_kinds_in(&inventory::Var::Source(node.clone())));
+            }
+        }
+    }
+
+    /// Adds the warnings that have not been found yet.
+    pub(super) fn warn_once(&mut self, warnings: Vec<Diagnostic>) {
+        for warning in warnings {
+            if self.findings.iter().all(|found| found.diagnostic.summary != warning.summary) {
+                self.warning(warning);
+            }
         }
     }
 

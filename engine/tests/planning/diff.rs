@@ -1,6 +1,7 @@
 //! `engine diff`: what it reports for two revisions.
 
 mod handlers;
+mod resources;
 mod safety;
 mod snapshots;
 mod unknowns;

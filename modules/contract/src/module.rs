@@ -171,6 +171,8 @@ fn argument_failure(error: protocol::arguments::ArgumentError) -> ModuleError {
 /// Declares `MODULE` and `MODULE_TRAITS` for the module's file, from its `Args` and its function
 /// `converge`. The optional key `traits` lists fields of [`host::traits::ModuleTraits`]. The optional
 /// key `inspect` names a function that sees the arguments before parsing converts their types.
+/// The optional key `resources` is a closure that names a task's resources without a host (see
+/// `protocol::model::resource::naming`). The model's `Kind` and `ResourceId` are in its scope.
 ///
 /// ```text
 /// module! {
@@ -185,6 +187,11 @@ macro_rules! module {
     (@foresight $foresight:ident) => { $crate::module::Foresight::$foresight };
     (@tells) => { false };
     (@tells $tells:literal) => { $tells };
+    (@resources) => { $crate::protocol::model::resource::naming::Naming::NONE };
+    (@resources $resources:expr) => {{
+        use $crate::protocol::model::{kind::Kind, resource::ResourceId};
+        $crate::protocol::model::resource::naming::Naming::new($resources)
+    }};
     (@given $given:ident) => { $given };
     // The module's values become lines, or parts of a line.
     (@given $given:ident Lines) => { &$crate::host::files::edit::lines::without_final_newlines($given) };
@@ -196,9 +203,13 @@ macro_rules! module {
         }
         trimmed
     } };
-    (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident $(except $verbatim:literal)?,)? $(one_of: [$($one:literal),* $(,)?],)? $(inspect: $inspect:path,)? $(traits: [$($traits:tt)*],)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
+    (name: $name:literal, collection: $collection:literal, aliases: [$($alias:literal),* $(,)?], effects: $effects:ident, $(foresight: $foresight:ident,)? $(tells_facts: $tells:literal,)? $(values: $values:ident $(except $verbatim:literal)?,)? $(one_of: [$($one:literal),* $(,)?],)? $(inspect: $inspect:path,)? $(traits: [$($traits:tt)*],)? $(resources: $resources:expr,)? doc: $doc:expr, examples: [$($example:expr),* $(,)?] $(,)?) => {
         /// What the core needs to know about the module.
-        pub const MODULE_TRAITS: $crate::host::traits::ModuleTraits = $crate::host::module_traits![$($($traits)*)?];
+        pub const MODULE_TRAITS: $crate::host::traits::ModuleTraits = {
+            let mut traits = $crate::host::module_traits![$($($traits)*)?];
+            traits.resources = $crate::module!(@resources $($resources)?);
+            traits
+        };
 
         /// The module's registry entry.
         pub const MODULE: $crate::module::Module = $crate::module::Module {

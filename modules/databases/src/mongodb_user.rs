@@ -78,6 +78,7 @@ arguments! {
 
 module! {
     name: "mongodb_user", collection: "community.mongodb", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::MongodbUser, "{database}.{name}"),
     doc: "Manages MongoDB users through the `mongosh` or `mongo` shell on the task's host. \
           Passwords reach the shell in a file that only the current user can read. Tested against \
           a mock shell, not a real server.",

@@ -150,6 +150,8 @@ pub struct Host {
     pub secret: bool,
     /// True if this module run's return values are unused.
     pub unseen: bool,
+    /// Set when a drift check needs content that only the controller has.
+    has_missed_content: bool,
     secret_files: SecretFiles,
     task: TaskState,
     /// The package changes that a reviewed plan allows for this module run, or `None` if they are
@@ -205,6 +207,7 @@ impl Host {
             overlay: Overlay::default(),
             changes: ChangeLog::default(),
             declared: DeclaredResources::default(),
+            has_missed_content: false,
             is_uncounted: false,
             is_awaited: true,
             declarer: String::new(),
@@ -357,6 +360,7 @@ impl Host {
     /// Returns the content with this digest, fetching it from the controller if necessary.
     pub fn fetch_content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         if self.task.is_drift_check {
+            self.has_missed_content = true;
             return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
         }
         self.blobs.fetch(hash)

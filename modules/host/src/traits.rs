@@ -1,6 +1,8 @@
 //! What the controller, the agent and the ledger need to know about a module, beyond its registry
 //! entry.
 
+use protocol::model::resource::naming::Naming;
+
 /// A module's traits, declared with the key `traits` of `module!`. A flag is true if its
 /// description applies to the module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,6 +103,9 @@ pub struct ModuleTraits {
     pub prune_argument: Option<(&'static str, &'static str)>,
     /// The argument and value with which `engine test` makes a task remove what it has created.
     pub removal_argument: Option<(&'static str, &'static str)>,
+    /// The resources that its arguments name, declared with the key `resources` of `module!`.
+    #[doc(hidden)]
+    pub resources: Naming,
 }
 
 impl ModuleTraits {
@@ -150,6 +155,7 @@ impl ModuleTraits {
         withheld_arguments: &[],
         prune_argument: None,
         removal_argument: None,
+        resources: Naming::NONE,
     };
 }
 

@@ -8,6 +8,7 @@ mod option_names;
 mod permitted;
 mod released_paths;
 mod removal;
+mod resources;
 mod symlinks;
 mod text_edits;
 mod traits;

@@ -1,5 +1,5 @@
 //! The module contract on real hosts: a saved plan lists every change and applies, and a second
-//! apply changes nothing.
+//! apply changes nothing. A diff and the ledger name the same resources as the plan.
 //!
 //! Each test runs the playbook `tests/contract/GROUP.yaml`, after `tests/contract/setup/GROUP.yaml`
 //! if that exists. Every task needs a unique name and must change something, unless its module is
@@ -9,6 +9,8 @@
 //! Each distinct package list builds an image layer, so reuse the list of another test if possible.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod resources;
 
 use modules::module::{Foresight, Module};
 use modules::registry::{MODULES, find};
@@ -104,7 +106,7 @@ fn check_contract(group: &str, inventory: &str) {
     let second_apply =
         engine(&["apply", "--yes", "--verbose", "-i", &inventory_path, &playbook]).expect_exit(0);
 
-    let mut violations = Vec::new();
+    let mut violations = resources::violations(group, home.path(), &inventory_path, &plan);
     for task in read_tasks(group) {
         let mut report = |problem: String| {
             violations.push(format!("`{}` ({}): {problem}", task.name, task.module.name))

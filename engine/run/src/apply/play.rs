@@ -92,6 +92,7 @@ pub(crate) fn build_graph(
     let (batch, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
+    run.warn_about_unknown_kinds();
     // One refusal is enough for all plays.
     if !run.is_rejected_by_rule() && steps.iter().any(may_change) {
         run.require_plan_for(&batch.instance.batch)?;

@@ -140,7 +140,7 @@ impl Collector {
         let digest = digest ^ u128::from(declaration.is_recurring);
         let state = &mut *lock(&self.state);
         declaration.origin.play = state.index.plays.len().saturating_sub(1);
-        let shown = (&declaration.origin, &declaration.name, &declaration.real_name);
+        let shown = (&declaration.origin, &declaration.resource, &declaration.real_name);
         let line_key = (digest, spool::hash_of(shown));
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
         let number = *state.lines.entry(line_key).or_insert(next);

@@ -9,6 +9,7 @@ use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
 use protocol::change::Action;
+use protocol::model::resource::ResourceId;
 pub(crate) use resource::{BECOME_USER, describe_unknown_inputs};
 use resource::{Certainty, Difference};
 use std::collections::HashSet;
@@ -23,6 +24,8 @@ pub struct Comparison {
     pub plan: Plan,
     /// The hosts for which an input has changed whose effects cannot be evaluated.
     pub(super) uncertain_hosts: HashSet<String>,
+    /// The resources in [`Plan::left`], by host.
+    pub(super) undeclared: Vec<(String, Vec<ResourceId>)>,
     /// The new or changed handlers that no difference triggers, as host and `file:line`.
     pub(super) untriggered_handlers: Vec<(String, String)>,
 }
@@ -78,6 +81,8 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
         }
         let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
         if !resources.is_empty() {
+            let ids = removed.iter().map(|old| old.resource.clone()).collect();
+            comparison.undeclared.push((host.clone(), ids));
             let resources = resources.into_iter().collect();
             comparison.plan.left.push(UndeclaredResources { host: host.clone(), resources });
         }
@@ -100,7 +105,7 @@ fn add_difference(
     difference: Difference,
 ) {
     let Difference { position, declaration, change, certainty, .. } = difference;
-    let (origin, delegate) = (&declaration.origin, &declaration.delegate);
+    let (origin, delegate) = (&declaration.origin, &declaration.resource.machine);
     let row = PlannedResult { delegate: delegate.clone(), ..empty_row(&certainty) };
     let (name, location) = (origin.task.clone(), origin.place.clone());
     let key = TaskKey { play: origin.play, name, location, delegate: delegate.clone(), certainty };
@@ -151,15 +156,14 @@ fn describe_untriggered_handler(handler: &Difference) -> String {
 /// Describes something that is no longer declared. An edit or a removal is named as such, so that
 /// it is not mistaken for the whole resource.
 fn describe_removed(old: &Declaration) -> String {
-    let module = playbook::short_name(&old.origin.module);
-    let resource = format!("{} {}", old.kind, old.name.lines().next().unwrap_or_default());
-    let delegate = old.delegate.as_ref().map(|name| format!(" (on {name})")).unwrap_or_default();
-    let resource = format!("{}{delegate}", resource.trim_end());
-    match old.category {
-        _ if old.action == Action::Delete => format!("removal of {resource}"),
-        Category::Rule if old.kind != module => format!("{module} in {resource}"),
-        _ => resource,
-    }
+    let resource = &old.resource;
+    let description = if old.is_partial && resource.part.is_none() {
+        format!("{} in {resource}", playbook::short_name(&old.origin.module))
+    } else {
+        resource.to_string()
+    };
+    let is_removal = old.action == Action::Delete || old.removes_part && resource.part.is_some();
+    if is_removal { format!("removal of {description}") } else { description }
 }
 
 impl Comparison {

@@ -3,6 +3,7 @@
 use super::Comparison;
 use plan::annotations::Annotations;
 use plan::{Plan, PlannedChange, PlannedResult};
+use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
@@ -13,8 +14,8 @@ struct HostDifferences<'a> {
     names: HashSet<&'a str>,
     /// The changes of each task, by `file:line`.
     tasks: HashMap<&'a str, Vec<&'a PlannedChange>>,
-    /// What is no longer declared, as kind and name.
-    undeclared: &'a [String],
+    /// What is no longer declared.
+    undeclared: &'a [ResourceId],
 }
 
 impl Comparison {
@@ -38,8 +39,8 @@ impl Comparison {
         for (host, location) in &self.untriggered_handlers {
             hosts.entry(host.as_str()).or_default().tasks.entry(location.as_str()).or_default();
         }
-        for undeclared in &self.plan.left {
-            hosts.entry(undeclared.host.as_str()).or_default().undeclared = &undeclared.resources;
+        for (host, resources) in &self.undeclared {
+            hosts.entry(host.as_str()).or_default().undeclared = resources;
         }
         hosts.retain(|host, _| !self.uncertain_hosts.contains(*host));
         for (play_index, play) in live.plays.iter().enumerate() {
@@ -72,8 +73,7 @@ impl Comparison {
 
 impl HostDifferences<'_> {
     fn is_undeclared(&self, change: &PlannedChange) -> bool {
-        let names = self.undeclared.iter().filter_map(|resource| resource.split_once(' '));
-        names.map(|(_, name)| name).any(|name| is_related(name, &change.name))
+        self.undeclared.iter().any(|resource| is_related(&resource.name, &change.name))
     }
 
     /// Returns true if a difference may be the reason for a change by the task at `location`.
@@ -94,7 +94,11 @@ impl HostDifferences<'_> {
     }
 }
 
-/// Returns true if two names are equal, or are paths of which one contains the other.
-fn is_related(first: &str, second: &str) -> bool {
-    Path::new(first).starts_with(second) || Path::new(second).starts_with(first)
+/// Returns true if a declared and a live name are equal, or are paths of which one contains the
+/// other. A declared path may start with a home directory, which only the host knows.
+fn is_related(declared: &str, live: &str) -> bool {
+    let below_home = declared.strip_prefix('~').and_then(|path| path.split_once('/'));
+    Path::new(declared).starts_with(live)
+        || Path::new(live).starts_with(declared)
+        || below_home.is_some_and(|(_, relative)| Path::new(live).ends_with(relative))
 }

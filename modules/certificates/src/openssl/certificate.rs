@@ -95,6 +95,7 @@ arguments! {
 module! {
     name: "x509_certificate", collection: "community.crypto", aliases: ["openssl_certificate"], effects: Local,
     foresight: Declares,
+    resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages certificates that are self-signed or signed by a CA on the host. An existing \
           certificate is kept if a new one would differ only in its serial number and validity \
           period.",

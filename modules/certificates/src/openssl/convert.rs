@@ -32,6 +32,7 @@ arguments! {
 
 module! {
     name: "openssl_privatekey_convert", collection: "community.crypto", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::File, "{dest_path}"),
     doc: "Writes a copy of a private key in another format or with another passphrase. An \
           existing file is kept if it contains the same key in the requested format. Raw keys are \
           identified by length: 32 bytes is Ed25519, 57 is Ed448 and 56 is X448. Keys never \

@@ -116,6 +116,7 @@ arguments! {
 module! {
     name: "openssl_csr", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages certificate signing requests (CSRs) with the host's `openssl`. An existing CSR \
           is kept if its content and its key match the task.",
     examples: [r#"{"path": "/scratch/www.csr", "privatekey_path": "/scratch/none.pem", "common_name": "www.example.org"}"#],

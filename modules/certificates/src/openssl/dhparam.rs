@@ -31,6 +31,7 @@ arguments! {
 module! {
     name: "openssl_dhparam", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Generates Diffie-Hellman parameters with the host's `openssl`. This can take several \
           minutes.",
     examples: [r#"{"path": "/etc/ssl/dh.pem", "size": 2048, "mode": "0644"}"#],

@@ -72,6 +72,7 @@ arguments! {
 module! {
     name: "openssl_privatekey", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages private keys with the host's `openssl`. An existing key is kept if it has the \
           requested type, size, curve, format and passphrase. Keys do not appear in plans or \
           results unless `return_content` is set.",

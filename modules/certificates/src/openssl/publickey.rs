@@ -41,6 +41,7 @@ arguments! {
 
 module! {
     name: "openssl_publickey", collection: "community.crypto", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Writes the public key of a private key to a file.",
     examples: [r#"{"path": "/scratch/key.pub", "privatekey_path": "/scratch/none.pem"}"#],
 }

@@ -38,6 +38,7 @@ arguments! {
 
 module! {
     name: "x509_certificate_convert", collection: "community.crypto", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::File, "{dest_path}"),
     doc: "Converts a certificate between PEM and DER and writes it to a file.",
     examples: [r#"{"src_path": "/etc/ssl/www.crt", "dest_path": "/scratch/www.der", "format": "der"}"#],
 }

@@ -99,6 +99,10 @@ arguments! {
 
 module! {
     name: "docker_compose_v2", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::ComposeProject, "{project_name}")
+            .or(task.resources(Kind::ComposeProject, "{project_src}"))
+    },
     doc: "Starts, stops and removes Compose projects. Needs the Docker CLI with Compose 2.18 or \
           later. A plan lists the containers, networks and volumes that change, using the Compose \
           files as earlier tasks leave them. Changes that depend on pulling or building a newer \

@@ -42,6 +42,10 @@ arguments! {
 module! {
     name: "docker_container_exec", collection: "community.docker", aliases: [], effects: World,
     traits: [declares_nothing],
+    resources: |task| {
+        task.resources(Kind::Command, "{command} in the container {container}")
+            .or(task.resources(Kind::Command, "in the container {container}"))
+    },
     doc: "Runs a command in a running container. Its effects cannot be predicted, so a plan shows \
           only that it will run.",
     examples: [r#"{"container": "db", "argv": ["pg_isready"]}"#, r#"{"container": "web", "command": "nginx -s reload", "user": "root"}"#],

@@ -109,6 +109,7 @@ arguments! {
 
 module! {
     name: "docker_image", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| crate::docker::named_images(task, "{name}"),
     doc: "Manages Docker images. An image can be pulled, built from a directory on the host, \
           loaded from an archive or required to exist locally. The module can also tag, push, \
           save and remove it.",

@@ -35,6 +35,10 @@ arguments! {
 
 module! {
     name: "docker_login", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::File, "{config_path=~/.docker/config.json}")
+            .entry("login", "to {registry_url=https://index.docker.io/v1/}")
+    },
     doc: "Logs in to a registry. The credentials are stored in the Docker client configuration, \
           readable only by its owner, or in the credential helper that it names. Credentials that \
           are already stored are not verified again unless `reauthorize` is set.",

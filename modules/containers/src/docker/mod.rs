@@ -18,6 +18,8 @@ pub use crate::compat::docker::*;
 
 use host::Host;
 use host::clients::docker::Engine;
+use protocol::model::kind::Kind;
+use protocol::model::resource::naming::{Resources, TaskArguments};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -248,6 +250,18 @@ pub(crate) fn split_image_name(name: &str) -> (&str, Option<&str>) {
 /// Joins a repository with a tag (after `:`) or a digest (after `@`).
 pub(crate) fn image_name(repository: &str, tag: &str) -> String {
     format!("{repository}{}{tag}", if tag.contains(':') { '@' } else { ':' })
+}
+
+/// Names the images in a task's arguments, each with the task's `tag` unless it has its own.
+pub(crate) fn named_images<'a>(task: &'a TaskArguments, pattern: &'static str) -> Resources<'a> {
+    task.resources(Kind::Image, pattern).renamed(|name| {
+        if is_image_id(name) {
+            return name.to_owned();
+        }
+        let (repository, tag) = split_image_name(name);
+        let default_tag = task.get("tag").map_or_else(|| "latest".to_owned(), Value::to_string);
+        image_name(repository, tag.unwrap_or(&default_tag))
+    })
 }
 
 /// Returns true if the name is a full image ID.

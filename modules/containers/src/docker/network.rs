@@ -79,6 +79,14 @@ arguments! {
 module! {
     name: "docker_network", collection: "community.docker", aliases: [], effects: World,
     traits: [prune_argument = Some(("state", "absent"))],
+    resources: |task| {
+        task.resources(Kind::Network, "{name}")
+            .recreated_to_set(&[
+                "attachable", "driver", "driver_options", "enable_ipv6", "internal", "ipam_config",
+                "ipam_driver", "ipam_driver_options", "labels",
+            ])
+            .recreated_if(task.flag("force"))
+    },
     doc: "Manages Docker networks. A network whose settings differ is recreated, and its \
           containers are reconnected. If the task lists containers, all others are disconnected \
           unless `appends` is set.",

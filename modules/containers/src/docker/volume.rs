@@ -34,6 +34,13 @@ arguments! {
 
 module! {
     name: "docker_volume", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| {
+        let follows_options = task.is("recreate", &["options-changed"]);
+        let options: &[&str] = &["driver", "driver_options", "labels"];
+        task.resources(Kind::Volume, "{volume_name}")
+            .recreated_to_set(if follows_options { options } else { &[] })
+            .recreated_if(task.is("recreate", &["always"]))
+    },
     doc: "Manages Docker volumes. Recreating a volume destroys its data, so an existing volume is \
           kept even if its options differ, unless `recreate` allows it.",
     examples: [r#"{"name": "data", "labels": {"backup": "yes"}}"#, r#"{"name": "data", "state": "absent"}"#],

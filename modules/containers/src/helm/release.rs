@@ -106,6 +106,10 @@ arguments! {
 
 module! {
     name: "helm", collection: "kubernetes.core", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::HelmRelease, "{release_namespace}/{release_name}")
+            .removed_if(task.is("release_state", &["absent"]))
+    },
     doc: "Manages Helm releases on a Kubernetes cluster with the host's `helm`. A release that \
           already has the requested chart version and values is left unchanged. Both are \
           determined by running Helm, in plans too.",

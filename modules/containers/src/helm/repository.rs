@@ -53,6 +53,10 @@ arguments! {
 
 module! {
     name: "helm_repository", collection: "kubernetes.core", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::HelmRepository, "{repo_name}")
+            .removed_if(task.is("repo_state", &["absent"]))
+    },
     doc: "Manages the Helm chart repositories of the user who runs the task.",
     examples: [
         r#"{"name": "ingress-nginx", "repo_url": "https://kubernetes.github.io/ingress-nginx"}"#,

@@ -6,6 +6,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
 use host::overlay::creators::HostObject;
+use protocol::model::resource::ResourceId;
+use protocol::model::resource::naming::TaskArguments;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -14,27 +16,13 @@ use std::collections::BTreeMap;
 /// Returns the task's object definitions.
 pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let mut found = Vec::new();
-    let documents = |text: &str, origin: &str| {
-        parse_yaml_documents(text).map_err(|why| ModuleError::failed(format!("{origin}: {why}")))
-    };
     match (&args.resource_definition, &args.src) {
         (Some(_), Some(_)) => {
             return Err(ModuleError::failed(
                 "parameters are mutually exclusive: resource_definition|src",
             ));
         }
-        (Some(given), None) => match given.reveal() {
-            Value::Str(text) => found = documents(text, "resource_definition")?,
-            Value::List(list) => {
-                for item in list.iter() {
-                    match item.reveal() {
-                        Value::Str(text) => found.extend(documents(text, "resource_definition")?),
-                        item => found.push(item.reveal_deep().to_json()),
-                    }
-                }
-            }
-            item => found.push(item.reveal_deep().to_json()),
-        },
+        (Some(given), None) => found = inline_definitions(given)?,
         (None, Some(path)) => {
             let Some(bytes) = host.files().read(path)? else {
                 return Err(match host.pending_creator(HostObject::Path(path)) {
@@ -47,7 +35,7 @@ pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>
                     )),
                 });
             };
-            found = documents(&String::from_utf8_lossy(&bytes), &path.display().to_string())?;
+            found = parse_documents(&String::from_utf8_lossy(&bytes), &path.display().to_string())?;
         }
         (None, None) => {
             let (Some(kind), Some(_)) =
@@ -61,6 +49,44 @@ pub(super) fn load_definitions(args: &Args, host: &mut Host) -> Result<Vec<Json>
         }
     }
     Ok(found.into_iter().flat_map(expand_list).filter(|document| !document.is_null()).collect())
+}
+
+fn parse_documents(text: &str, origin: &str) -> Result<Vec<Json>, ModuleError> {
+    parse_yaml_documents(text).map_err(|why| ModuleError::failed(format!("{origin}: {why}")))
+}
+
+/// Returns the documents in the argument `resource_definition`.
+fn inline_definitions(given: &Value) -> Result<Vec<Json>, ModuleError> {
+    let mut found = Vec::new();
+    let given = given.reveal();
+    for item in given.as_list().unwrap_or(std::slice::from_ref(given)) {
+        match item.reveal() {
+            Value::Str(text) => found.extend(parse_documents(text, "resource_definition")?),
+            item => found.push(item.reveal_deep().to_json()),
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the objects that a task's arguments name. A plan also shows the default namespace, which
+/// only the host knows.
+pub(super) fn named_objects(task: &TaskArguments) -> Vec<ResourceId> {
+    let definitions = match task.get("resource_definition") {
+        // The plan reports a definition that cannot be read.
+        Some(given) => inline_definitions(given).unwrap_or_default(),
+        None => vec![json!({})],
+    };
+    let identify = |definition: Json| {
+        let value = |field: &Json, argument| {
+            non_empty_string(field).or_else(|| task.text(argument).map(str::to_owned))
+        };
+        let metadata = &definition["metadata"];
+        let (kind, name) = (value(&definition["kind"], "kind")?, value(&metadata["name"], "name")?);
+        let namespace = value(&metadata["namespace"], "namespace");
+        let prefix = namespace.map(|namespace| namespace + "/").unwrap_or_default();
+        Some(ResourceId::named(&kind, prefix + &name))
+    };
+    definitions.into_iter().flat_map(expand_list).filter_map(identify).collect()
 }
 
 /// Returns the items of a `…List` document, filling in the `kind` and `apiVersion` that they omit;

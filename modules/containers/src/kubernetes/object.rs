@@ -4,7 +4,9 @@ mod removal;
 
 use super::api::{Api, ObjectRef, ResourceKind, WriteOptions};
 use super::compare::{Condition, deep_merge, diff_object, is_object_ready, to_return_value};
-use super::definition::{encode_string_data, load_definitions, name_hash_suffix, non_empty_string};
+use super::definition::{
+    encode_string_data, load_definitions, name_hash_suffix, named_objects, non_empty_string,
+};
 use super::field_manager::{choose_field_manager, is_task_manager};
 use crate::arguments;
 use crate::kubernetes::planned;
@@ -131,6 +133,12 @@ arguments! {
 module! {
     name: "k8s", collection: "kubernetes.core", aliases: ["kubernetes"], effects: World,
     traits: [reads_controller_files],
+    resources: |task| {
+        let objects = named_objects(task);
+        // With several objects, a change to the definition does not show which of them it affects.
+        let is_exact = objects.len() == 1 || task.is("state", &["absent"]);
+        task.computed(objects).only_if(is_exact)
+    },
     doc: "Manages Kubernetes objects with server-side apply. A plan shows the result of a \
           server-side dry run. Fields that the task no longer declares are removed, and fields \
           owned by others are kept. Kubeconfigs with tokens, client certificates and `exec` \

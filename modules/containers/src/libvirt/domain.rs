@@ -56,6 +56,17 @@ arguments! {
 
 module! {
     name: "virt", collection: "community.libvirt", aliases: [], effects: World,
+    resources: |task| {
+        let from_xml = task.text("xml").and_then(|xml| domain_name(&parse_xml(xml).ok()?));
+        let machine = task
+            .resources(Kind::VirtualMachine, "{name}")
+            .or(task.computed(from_xml.map(|name| ResourceId::new(Kind::VirtualMachine, name))));
+        match task.text("command") {
+            Some("define") => machine,
+            Some("undefine") => machine.removed_if(true),
+            _ => machine.updated(),
+        }
+    },
     doc: "Manages libvirt virtual machines with `virsh`. `command: define` redefines an existing \
           machine if the XML has settings that its current definition lacks. libvirt normalises \
           definitions, so a plan may show a change that turns out to have no effect.",

@@ -43,6 +43,11 @@ module! {
     name: "virt_net", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
     traits: [fact_variables = &["ansible_libvirt_networks"]],
+    resources: |task| {
+        let states = ["absent", "undefined"];
+        task.resources(Kind::LibvirtNetwork, "{name}")
+            .removed_if(task.is("state", &states) || task.is("command", &["undefine"]))
+    },
     doc: "Manages libvirt networks with `virsh`. An existing network is not redefined.",
     examples: [
         r#"{"name": "lab", "state": "present", "xml": "<network><name>lab</name><bridge name='virbr9'/></network>"}"#,

@@ -52,6 +52,11 @@ module! {
     name: "virt_pool", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
     traits: [fact_variables = &["ansible_libvirt_pools"]],
+    resources: |task| {
+        let states = ["absent", "undefined", "deleted"];
+        task.resources(Kind::LibvirtPool, "{name}")
+            .removed_if(task.is("state", &states) || task.is("command", &["undefine"]))
+    },
     doc: "Manages libvirt storage pools with `virsh`. An existing pool is not redefined.",
     examples: [
         r#"{"name": "vms", "state": "present", "xml": "<pool type='dir'><name>vms</name><target><path>/srv/vms</path></target></pool>"}"#,

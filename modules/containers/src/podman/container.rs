@@ -143,6 +143,9 @@ impl Arguments for Args {
 
 module! {
     name: "podman_container", collection: "containers.podman", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::PodmanContainer, "{name}").recreated_if(task.flag("recreate"))
+    },
     doc: "Manages containers with the `podman` CLI. A container is recreated if its options, \
           environment or image differ from the task.",
     examples: [

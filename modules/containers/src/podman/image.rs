@@ -100,6 +100,10 @@ arguments! {
 
 module! {
     name: "podman_image", collection: "containers.podman", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::PodmanImage, "{name}")
+            .renamed(|name| with_default_tag(name, task.text("tag").unwrap_or("latest")))
+    },
     doc: "Pulls, builds, pushes and removes images with the `podman` CLI. An image is rebuilt if \
           its Containerfile has changed. `force` and `push` act on every run. The password never \
           appears on a command line.",

@@ -206,6 +206,9 @@ impl Arguments for Args {
 
 module! {
     name: "podman_pod", collection: "containers.podman", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::PodmanPod, "{name}").recreated_if(task.flag("recreate"))
+    },
     doc: "Manages pods with the `podman` CLI. A pod whose options differ from the task is \
           recreated, which removes its containers. A task that sets no options leaves the \
           existing ones unchanged.",

@@ -57,6 +57,7 @@ arguments! {
 
 module! {
     name: "consul_kv", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::ConsulKey, "{key}"),
     doc: "Manages keys in Consul's key-value store through its HTTP API. Tested against the \
           responses shown in Consul's documentation.",
     examples: [r#"{"key": "web/port", "value": "80"}"#, r#"{"key": "web", "state": "absent", "recurse": true}"#],

@@ -47,6 +47,7 @@ arguments! {
 
 module! {
     name: "etcd3", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::EtcdKey, "{key}"),
     doc: "Manages keys in etcd through its HTTP gateway, which requires etcd 3.4 or later.",
     examples: [r#"{"key": "web/port", "value": "80", "state": "present"}"#, r#"{"key": "web/port", "value": "", "state": "absent"}"#],
 }

@@ -43,6 +43,7 @@ arguments! {
 
 module! {
     name: "znode", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::Znode, "{name}").only_if(task.get("op").is_none()),
     doc: "Manages ZooKeeper nodes using the native protocol, so the host needs no client. Missing \
           parent nodes are created.",
     examples: [

@@ -65,6 +65,13 @@ arguments! {
 module! {
     name: "mysql_db", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
+    resources: |task| {
+        if task.is("state", &["dump", "import"]) {
+            task.resources(Kind::Command, "{state} {target}")
+        } else {
+            task.resources(Kind::Database, "{name}")
+        }
+    },
     doc: "Manages MySQL and MariaDB databases. Dumps and imports run every time, and plans show \
           that they will run.",
     examples: [

@@ -76,6 +76,7 @@ arguments! {
 module! {
     name: "mysql_user", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
+    resources: |task| task.resources(Kind::DatabaseUser, "{name}@{host=localhost}"),
     doc: "Manages MySQL and MariaDB accounts. The password, privileges, limits and TLS \
           requirements are compared with those on the server. The client receives statements on \
           standard input and the login in a private file, so neither appears in the process list.",

@@ -26,6 +26,11 @@ arguments! {
 module! {
     name: "mysql_variables", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
+    resources: |task| {
+        task.resources(Kind::DatabaseVariable, "{variable}")
+            .updated()
+            .only_if(task.get("value").is_some())
+    },
     doc: "Reads and sets the variables of a MySQL or MariaDB server.",
     examples: [r#"{"variable": "max_connections", "value": "200"}"#],
 }

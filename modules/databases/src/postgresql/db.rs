@@ -58,6 +58,13 @@ arguments! {
 module! {
     name: "postgresql_db", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    resources: |task| {
+        match task.text("state") {
+            Some("dump" | "restore") => task.resources(Kind::Command, "{state} {name} {target}"),
+            Some("rename") => task.resources(Kind::Database, "{name}").updated(),
+            _ => task.resources(Kind::Database, "{name}"),
+        }
+    },
     doc: "Creates, alters, drops, renames, dumps and restores PostgreSQL databases. Dumps and \
           restores run every time, and plans show that they will run. A restore is \
           all-or-nothing; to continue after errors, set `target_opts: --set=ON_ERROR_STOP=0`.",

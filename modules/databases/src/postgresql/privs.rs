@@ -49,6 +49,7 @@ arguments! {
 module! {
     name: "postgresql_privs", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    resources: |task| task.resources(Kind::DatabasePrivileges, "{login_db} for {roles}"),
     doc: "Manages privileges on PostgreSQL objects, default privileges for future objects, and \
           group membership. The current state is read from the server's access control lists and \
           includes owners' implicit privileges.",

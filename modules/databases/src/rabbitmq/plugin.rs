@@ -32,6 +32,7 @@ arguments! {
 
 module! {
     name: "rabbitmq_plugin", collection: "community.rabbitmq", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::RabbitmqPlugin, "{names}").updated(),
     doc: "Enables and disables plugins of the RabbitMQ broker on the host. Their dependencies are \
           enabled and disabled with them.",
     examples: [r#"{"names": "rabbitmq_management"}"#, r#"{"names": ["rabbitmq_management"], "state": "disabled"}"#],

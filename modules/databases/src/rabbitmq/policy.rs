@@ -42,6 +42,7 @@ arguments_with_broker! {
 
 module! {
     name: "rabbitmq_policy", collection: "community.rabbitmq", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::RabbitmqPolicy, "{vhost=/} {name}"),
     doc: "Manages RabbitMQ policies, which configure all queues and exchanges whose names match a \
           pattern.",
     examples: [r#"{"name": "HA", "pattern": ".*", "tags": {"ha-mode": "all"}}"#, r#"{"name": "HA", "state": "absent"}"#],

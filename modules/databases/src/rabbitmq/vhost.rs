@@ -27,6 +27,7 @@ arguments_with_broker! {
 
 module! {
     name: "rabbitmq_vhost", collection: "community.rabbitmq", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::RabbitmqVhost, "{name}"),
     doc: "Manages the virtual hosts of a RabbitMQ broker.",
     examples: [r#"{"name": "/test"}"#, r#"{"name": "/test", "state": "absent"}"#],
 }

@@ -3,11 +3,10 @@
 use super::parts::FilePartKind;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
-use protocol::unstable::private_keys;
-use protocol::value::Map;
 use protocol::model::kind::Kind;
 pub(super) use protocol::protection::is_path_kind;
-use protocol::value::private_keys;
+use protocol::unstable::private_keys;
+use protocol::value::Map;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};

@@ -1,5 +1,7 @@
 //! The identity of a resource.
 
+pub mod naming;
+
 use super::kind::Kind;
 use crate::change::Change;
 use serde::{Deserialize, Serialize};

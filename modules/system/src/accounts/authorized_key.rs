@@ -50,9 +50,29 @@ module! {
     foresight: Edits,
     values: Lines except "key",
     traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        let file = task
+            .resources(Kind::File, "{path}")
+            .or(task.resources(Kind::File, "~{user}/.ssh/authorized_keys"));
+        // An exclusive task sets all keys, so a different key replaces the previous one.
+        let key = if task.flag("exclusive") {
+            file.part("SSH key", "{key}")
+        } else {
+            file.entry("SSH key", "{key}")
+        };
+        key.part_renamed(|text| {
+            let text = Some(text.trim()).filter(|text| !text.contains('\n'))?;
+            Some(Key::parse(text).map_or_else(|| text.to_owned(), |key| key_name(&key).to_owned()))
+        })
+    },
     doc: "Manages the SSH keys that can log in as a user. Comments in the file are preserved, and \
           so are other keys unless `exclusive` is set.",
     examples: [r#"{"user": "root", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample me@example.org"}"#],
+}
+
+/// Returns the name by which reports refer to a key.
+fn key_name(key: &Key) -> &str {
+    if key.comment.is_empty() { &key.content } else { &key.comment }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -103,11 +123,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let text = existing.to_text();
     for key in keys.iter().filter(|_| args.state == State::Present) {
-        let name = if key.comment.is_empty() { &key.content } else { &key.comment };
         host.declare_part(
             &file,
             &text,
-            &FilePart::new(FilePartKind::SshKey, &key.content, "SSH key", name),
+            &FilePart::new(FilePartKind::SshKey, &key.content, "SSH key", key_name(key)),
         )?;
     }
     let after = edit_keys(existing.clone(), &keys, args.state == State::Present, args.exclusive)?;

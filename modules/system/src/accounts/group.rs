@@ -36,6 +36,7 @@ module! {
     name: "group", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    resources: |task| task.resources(Kind::Group, "{name}"),
     doc: "Manages user groups and their GIDs.",
     examples: [r#"{"name": "engine-example", "system": true}"#, r#"{"name": "engine-example", "state": "absent"}"#],
 }

@@ -45,6 +45,10 @@ module! {
     name: "pam_limits", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    resources: |task| {
+        task.resources(Kind::File, "{dest=/etc/security/limits.conf}")
+            .entry("limit", "{domain} {limit_type} {limit_item}")
+    },
     doc: "Manages the resource limits that PAM applies to user sessions.",
     examples: [r#"{"domain": "@app", "limit_type": "soft", "limit_item": "nofile", "value": 65536, "dest": "/scratch/limits.conf"}"#],
 }

@@ -55,6 +55,9 @@ module! {
     name: "pamd", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    resources: |task| {
+        task.resources(Kind::File, "{path=/etc/pam.d}/{name}").part("rule", "{type} {module_path}")
+    },
     doc: "Manages the rules of a PAM service. All other lines are preserved byte for byte, and no \
           timestamp is written to the file.",
     examples: [

@@ -48,6 +48,7 @@ module! {
     foresight: Declares,
     values: Lines,
     traits: [owns_files],
+    resources: |task| task.resources(Kind::File, "{sudoers_path=/etc/sudoers.d}/{name}"),
     doc: "Manages sudo rules, one file per rule. Each rule is checked with `visudo` before it is \
           written.",
     examples: [

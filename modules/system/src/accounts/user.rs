@@ -106,6 +106,7 @@ module! {
     foresight: Declares,
     values: Lines,
     traits: [writes_companion_files],
+    resources: |task| task.resources(Kind::User, "{name}"),
     doc: "Manages users and their UIDs, groups, shells, home directories, passwords and SSH keys.",
     examples: [
         r#"{"name": "engine-example", "shell": "/bin/bash", "groups": ["adm"], "append": true}"#,

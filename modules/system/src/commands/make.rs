@@ -27,6 +27,7 @@ contract::arguments! {
 contract::module! {
     name: "make", collection: "community.general", aliases: [], effects: World,
     traits: [declares_nothing, fills_directory, writes_unnamed_files],
+    resources: |task| task.resources(Kind::Command, "make"),
     doc: "Builds Makefile targets that are out of date. Both plan and apply check them with \
           `make --question`.",
     examples: [r#"{"chdir": "/srv/app", "target": "install", "params": {"PREFIX": "/usr/local"}}"#],

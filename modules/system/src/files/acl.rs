@@ -49,6 +49,7 @@ contract::arguments! {
 
 contract::module! {
     name: "acl", collection: "ansible.posix", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::Acl, "{path}").updated(),
     doc: "Sets and removes entries of access control lists. Needs `setfacl` and `getfacl` on the host.",
     examples: [r#"{"path": "/srv/app", "entity": "web", "etype": "user", "permissions": "rx", "state": "present"}"#],
 }

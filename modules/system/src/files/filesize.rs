@@ -32,6 +32,7 @@ arguments! {
 
 module! {
     name: "filesize", collection: "community.general", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Creates a file of a given size, or grows or shrinks an existing file in place, e.g. for \
           swap or a file system image.",
     examples: [r#"{"path": "/scratch/swapfile", "size": "1M", "mode": "0600"}"#, r#"{"path": "/scratch/disk", "size": "8TB", "sparse": true}"#],

@@ -74,6 +74,7 @@ contract::arguments! {
 contract::module! {
     name: "find", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
+    resources: |task| task.resources(Kind::Directory, "{paths}"),
     doc: "Searches directories on the host and returns the matches as `files`, with the same \
           fields as `stat`.",
     examples: [r#"{"paths": "/etc", "patterns": "pass*"}"#, r#"{"paths": ["/scratch"], "file_type": "any", "recurse": true}"#],

@@ -96,6 +96,7 @@ module! {
         writes_controller_files,
         writes_unnamed_files,
     ],
+    resources: |task| task.resources(Kind::Directory, "{dest}").updated(),
     doc: "Synchronizes a directory from the controller to a host, or the reverse, with rsync over \
           SSH. A plan uses rsync's dry run to list every file that would change.",
     examples: [

@@ -85,6 +85,15 @@ arguments! {
 
 module! {
     name: "cloudflare_dns", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        let name = task.parse::<Args>().and_then(|args| {
+            let name = full_name(&args).ok()?;
+            let words = [args.kind.map(Type::word), Some(name.as_str()), args.value.as_deref()];
+            Some(words.into_iter().flatten().collect::<Vec<_>>().join(" "))
+        });
+        task.computed(name.map(|name| ResourceId::new(Kind::DnsRecord, name)))
+            .or(task.resources(Kind::DnsRecord, "{record=@} in {zone}"))
+    },
     doc: "Manages DNS records through the Cloudflare API. The module is tested against the \
           documented API responses, not against a real account.",
     examples: [

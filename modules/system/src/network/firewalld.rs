@@ -73,6 +73,20 @@ module! {
         prune_argument = Some(("state", "disabled")),
         removal_argument = Some(("state", "disabled")),
     ],
+    resources: |task| {
+        let settings = task.parse::<Args>().and_then(|args| requested_settings(&args).ok());
+        let is_enabled = task.is("state", &["enabled", "present"]);
+        let named = settings.iter().flatten().fold(task.nothing(), |named, setting| {
+            let id = ResourceId::new(Kind::Firewalld, setting.resource_name(task.text("zone")));
+            named.and(task.computed([id]).removed_if(is_enabled == setting.inverted))
+        });
+        let zone = task.resources(Kind::FirewalldZone, "{zone}");
+        if task.get("target").is_some() {
+            named.and(zone.updated())
+        } else {
+            named.or(zone.only_if(settings.is_some()))
+        }
+    },
     doc: "Manages the services, ports, rules, sources and interfaces of firewalld zones, in the \
           runtime configuration, the permanent configuration or both.",
     examples: [
@@ -91,6 +105,14 @@ struct ZoneSetting {
     value: Option<String>,
     /// True if the meaning of `state` is inverted, so that `enabled` removes the setting.
     inverted: bool,
+}
+
+impl ZoneSetting {
+    /// Returns the setting's name in plans.
+    fn resource_name(&self, zone: Option<&str>) -> String {
+        let value = self.value.as_ref().map(|value| format!(" {value}")).unwrap_or_default();
+        format!("{} {}{value}", zone.unwrap_or("default zone"), self.kind)
+    }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -180,12 +202,7 @@ fn converge_zone_setting(
         Some(value) => format!("--{verb}-{}={value}", zone_setting.kind),
         None => format!("--{verb}-{}", zone_setting.kind),
     };
-    let zone = cli.zone.unwrap_or("default zone");
-    let name = format!(
-        "{zone} {}{}",
-        zone_setting.kind,
-        zone_setting.value.as_ref().map(|v| format!(" {v}")).unwrap_or_default()
-    );
+    let name = zone_setting.resource_name(cli.zone);
     let setting = Setting { kind: "firewalld", name: &name, field: cli.config_name() };
     let query_command = cli.command(&[option_for("query")]);
     let observe = |host: &mut Host| {

@@ -129,6 +129,21 @@ module! {
         prune_argument = Some(("state", "absent")),
         removal_argument = Some(("state", "absent")),
     ],
+    resources: |task| {
+        let Some(args) = task.parse::<Args>() else { return task.nothing() };
+        let rule = rule_arguments(&args);
+        let is_setting = args.flush || args.policy.is_some();
+        let is_chain = is_setting || rule.is_empty() && args.chain_management;
+        let named = task.computed(programs(args.ip_version).iter().map(|program| {
+            let chain = chain_name(&args, program, args.chain.as_deref().unwrap_or_default());
+            if is_chain {
+                ResourceId::new(Kind::IptablesChain, chain.trim())
+            } else {
+                ResourceId::new(Kind::IptablesRule, format!("{chain} {}", rule.join(" ")))
+            }
+        }));
+        if is_setting { named.updated() } else { named }
+    },
     doc: "Manages iptables rules, policies and chains in the running kernel. Changes do not \
           survive a reboot unless you save them separately.",
     examples: [
@@ -137,15 +152,24 @@ module! {
     ],
 }
 
+/// Returns the programs that manage the rules of an IP version.
+fn programs(family: Family) -> &'static [&'static str] {
+    match family {
+        Family::V4 => &["iptables"],
+        Family::V6 => &["ip6tables"],
+        Family::Both => &["iptables", "ip6tables"],
+    }
+}
+
+/// Returns a chain's name in plans.
+fn chain_name(args: &Args, program: &str, chain: &str) -> String {
+    format!("{program} -t {} {chain}", args.table.word())
+}
+
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
-    let programs: &[(&str, &str)] = match args.ip_version {
-        Family::V4 => &[("ipv4", "iptables")],
-        Family::V6 => &[("ipv6", "ip6tables")],
-        Family::Both => &[("ipv4", "iptables"), ("ipv6", "ip6tables")],
-    };
     let rule = rule_arguments(args);
-    for (_, program) in programs {
+    for program in programs(args.ip_version) {
         if !host.has_program(program) {
             return Err(host.missing_program_error(program, "install the package `iptables`"));
         }
@@ -236,7 +260,7 @@ fn converge_rule(
 ) -> Result<(), ModuleError> {
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
-    let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
+    let name = format!("{} {}", chain_name(args, program, chain), rule.join(" "));
     let query_command = iptables_command(args, program, &["-C", chain], rule);
     let observe = |host: &mut Host| {
         let output = query_rules(host, &query_command)?;
@@ -330,7 +354,7 @@ fn converge_chain(
 ) -> Result<(), ModuleError> {
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
-    let name = format!("{program} -t {} {chain}", args.table.word());
+    let name = chain_name(args, program, chain);
     let query_command = iptables_command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
         Ok(if query_rules(host, &query_command)?.success() {
@@ -363,7 +387,7 @@ fn set_policy(
     policy: Policy,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let name = format!("{program} -t {} {chain}", args.table.word());
+    let name = chain_name(args, program, chain);
     let query_command = iptables_command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
         let output =
@@ -387,7 +411,7 @@ fn set_policy(
 /// Deletes all rules in the task's chain, or in the whole table if it names no chain.
 fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError> {
     let chain_args: Vec<&str> = args.chain.as_deref().into_iter().collect();
-    let name = format!("{program} -t {} {}", args.table.word(), chain_args.join(""));
+    let name = chain_name(args, program, &chain_args.join(""));
     let query_command =
         iptables_command(args, program, &[&["-S"], chain_args.as_slice()].concat(), &[]);
     let observe = |host: &mut Host| {

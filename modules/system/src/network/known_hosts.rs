@@ -40,6 +40,9 @@ contract::module! {
     foresight: Edits,
     values: Lines,
     traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        task.resources(Kind::File, "{path=~/.ssh/known_hosts}").entry("host key", "of {name}")
+    },
     doc: "Adds or removes a host's key in a `known_hosts` file. A new key replaces the host's \
           existing key of the same type. Other hosts that share the line keep their key.",
     examples: [

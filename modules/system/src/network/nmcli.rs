@@ -134,6 +134,7 @@ fn yes_or_no(on: bool) -> String {
 
 module! {
     name: "nmcli", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::Connection, "{conn_name}"),
     doc: "Manages NetworkManager connection profiles and whether they are active, with `nmcli`. \
           Properties that the task omits are left unchanged. Changes to an active connection take \
           effect the next time it is activated.",

@@ -85,6 +85,18 @@ module! {
         prune_argument = Some(("delete", "true")),
         removal_argument = Some(("delete", "true")),
     ],
+    resources: |task| {
+        let rule = task.parse::<Args>().and_then(|args| Some(rule_name(&args, args.rule?)));
+        let rule = task
+            .computed(rule.map(|name| ResourceId::new(Kind::UfwRule, name)))
+            .or(task.resources(Kind::UfwRule, "{rule}"));
+        let policy = task.resources(Kind::Ufw, "ufw {direction=incoming}");
+        let has_settings = task.get("state").or(task.get("logging")).is_some();
+        let firewall = task.resources(Kind::Ufw, "ufw").only_if(has_settings);
+        rule.removed_if(task.flag("delete"))
+            .and(policy.only_if(task.get("default").is_some()).updated().described_by(&["default"]))
+            .and(firewall.updated().described_by(&["state", "logging"]))
+    },
     doc: "Manages the Uncomplicated Firewall (ufw): whether it is enabled, its default policies \
           and its rules. Rule changes are detected with ufw's own dry run.",
     examples: [
@@ -92,6 +104,11 @@ module! {
         r#"{"rule": "allow", "port": "80", "proto": "tcp"}"#,
         r#"{"rule": "deny", "src": "10.0.0.0/8", "name": "OpenSSH", "delete": true}"#,
     ],
+}
+
+/// Returns a rule's name in plans.
+fn rule_name(args: &Args, rule: Rule) -> String {
+    rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ")
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -301,8 +318,7 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
         })
     };
     let build_commands = |_: &Value| vec![Command::new(rule_command(args, &rule_argv))];
-    let name =
-        rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
+    let name = rule_name(args, rule);
     host.converge_setting(
         Setting { kind: "firewall rule", name: &name, field: "state" },
         &wanted,

@@ -34,6 +34,7 @@ arguments! {
 module! {
     name: "snap", collection: "community.general", aliases: [], effects: World,
     traits: [name_accepts_list],
+    resources: |task| task.resources(Kind::Snap, "{name}"),
     doc: "Manages snaps, their channels and their options. Tested against sample `snap` output, \
           not on a real host.",
     examples: [r#"{"name": "hello", "channel": "latest/edge"}"#, r#"{"name": ["hello", "core"], "options": ["hello:greeting=hi"]}"#],

@@ -33,6 +33,7 @@ arguments! {
 module! {
     name: "selinux", collection: "ansible.posix", aliases: [], effects: Local,
     values: Lines,
+    resources: |task| task.resources(Kind::File, "{configfile=/etc/selinux/config}").edited(),
     doc: "Sets the SELinux mode and policy in the configuration file, and also in the running \
           kernel if that is possible without a reboot.",
     examples: [

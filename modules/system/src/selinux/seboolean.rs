@@ -23,6 +23,7 @@ arguments! {
 module! {
     name: "seboolean", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| task.resources(Kind::SelinuxBoolean, "{name}").updated(),
     doc: "Sets an SELinux boolean at runtime and, optionally, persistently.",
     examples: [r#"{"name": "httpd_can_network_connect", "state": true, "persistent": true}"#],
 }

@@ -68,6 +68,13 @@ module! {
     foresight: Edits,
     values: Lines,
     traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        let noun = if task.flag("env") { "setting" } else { "cron job" };
+        task.resources(Kind::File, "{cron_file}")
+            .renamed(|file| Path::new(entry::CRON_DIR).join(file).display().to_string())
+            .or(task.resources(Kind::Crontab, "{user=}"))
+            .entry(noun, "{name}")
+    },
     doc: "Manages the entries and variables of a user's crontab or of a file in `/etc/cron.d`. \
           Each entry is identified by the comment `#Ansible: NAME` above it. Invalid entries are \
           rejected, because cron would ignore the whole crontab.",

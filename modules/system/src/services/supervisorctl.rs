@@ -43,6 +43,10 @@ arguments! {
 
 module! {
     name: "supervisorctl", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        let program = task.resources(Kind::Program, "{name}");
+        if task.is("state", &["present", "absent"]) { program } else { program.updated() }
+    },
     doc: "Adds, removes, starts, stops and restarts supervisord programs and groups.",
     examples: [r#"{"name": "my_app", "state": "started"}"#, r#"{"name": "my_apps:", "state": "restarted", "config": "/etc/s.conf"}"#],
 }

@@ -32,6 +32,7 @@ arguments! {
 module! {
     name: "sysvinit", collection: "ansible.builtin", aliases: [], effects: World,
     traits: [manages_service],
+    resources: |task| task.resources(Kind::Service, "{name}").updated(),
     doc: "Starts and stops services with the scripts in `/etc/init.d`, and manages the links that \
           start them at boot.",
     examples: [r#"{"name": "apache2", "state": "started", "enabled": true}"#],

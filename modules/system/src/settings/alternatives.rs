@@ -42,6 +42,10 @@ arguments! {
 module! {
     name: "alternatives", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| {
+        task.resources(Kind::Alternative, "{name} {path}")
+            .or(task.resources(Kind::Alternative, "{name}").updated())
+    },
     doc: "Selects which of several programs a generic name points to, with `update-alternatives`.",
     examples: [
         r#"{"name": "java", "path": "/usr/lib/jvm/java-17/bin/java"}"#,

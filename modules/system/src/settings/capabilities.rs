@@ -27,6 +27,14 @@ arguments! {
 module! {
     name: "capabilities", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| {
+        let names = task.resources(Kind::Capability, "{capability} of {path}");
+        // The flags after the operator are the value.
+        names.renamed(|name| match (name.find(['=', '+', '-']), name.find(" of ")) {
+            (Some(flags), Some(end)) if flags < end => format!("{}{}", &name[..flags], &name[end..]),
+            _ => name.to_owned(),
+        })
+    },
     doc: "Manages a file's Linux capabilities with `setcap`. The file's other capabilities are \
           left unchanged.",
     examples: [r#"{"path": "/usr/bin/web", "capability": "cap_net_bind_service+ep"}"#],

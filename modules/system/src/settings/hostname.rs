@@ -30,6 +30,7 @@ module! {
     foresight: Declares,
     tells_facts: true,
     values: Lines,
+    resources: |task| task.resources(Kind::Hostname, "{name}").updated(),
     doc: "Sets the hostname in the running kernel and in `/etc/hostname`.",
     examples: [r#"{"name": "node-1"}"#],
 }

@@ -26,6 +26,7 @@ module! {
     name: "locale_gen", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    resources: |task| task.resources(Kind::Locale, "{name}"),
     doc: "Manages locales on Debian-based hosts by editing `/etc/locale.gen` and running \
           `locale-gen`.",
     examples: [r#"{"name": ["en_GB.UTF-8", "de_DE.UTF-8"]}"#],

@@ -32,6 +32,7 @@ module! {
     name: "modprobe", collection: "community.general", aliases: [], effects: World,
     foresight: Declares,
     values: Lines,
+    resources: |task| task.resources(Kind::KernelModule, "{name}"),
     doc: "Loads or unloads a kernel module and, with `persistent`, configures it to load at boot.",
     examples: [r#"{"name": "8021q", "state": "present"}"#, r#"{"name": "dummy", "params": "numdummies=2", "persistent": "present"}"#],
 }

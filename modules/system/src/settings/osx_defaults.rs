@@ -41,6 +41,7 @@ arguments! {
 
 module! {
     name: "osx_defaults", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::MacosDefault, "{domain=NSGlobalDomain} {key}"),
     doc: "Manages the settings of macOS and its applications with `defaults`. The module is \
           tested against sample `defaults` output, not on a Mac.",
     examples: [

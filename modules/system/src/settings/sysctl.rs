@@ -45,6 +45,14 @@ module! {
     foresight: Edits,
     values: Lines,
     traits: [writes_companion_files],
+    resources: |task| {
+        let sets_kernel = !task.is("state", &["absent"])
+            && (task.flag("sysctl_set") || !task.is("reload", &["false"]));
+        let parameter = task.resources(Kind::Parameter, "{name}").updated().only_if(sets_kernel);
+        task.resources(Kind::File, "{sysctl_file=/etc/sysctl.conf}")
+            .entry("setting", "{name}")
+            .and(parameter.described_by(&["value"]))
+    },
     doc: "Manages kernel parameters in a sysctl file and in the running kernel.",
     examples: [
         r#"{"name": "net.ipv4.ip_forward", "value": "1", "sysctl_set": true, "sysctl_file": "/etc/sysctl.d/90-forward.conf"}"#,

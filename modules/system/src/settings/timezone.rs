@@ -25,6 +25,10 @@ module! {
     foresight: Declares,
     values: Lines,
     one_of: ["hwclock", "name"],
+    resources: |task| {
+        let link = task.resources(Kind::Link, "/etc/localtime").only_if(task.get("name").is_some());
+        link.or(task.resources(Kind::File, "/etc/adjtime")).updated()
+    },
     doc: "Sets the time zone in `/etc/localtime`, and in `/etc/timezone` if that exists. Also \
           sets the hardware clock's mode in `/etc/adjtime`.",
     examples: [r#"{"name": "Europe/Berlin"}"#, r#"{"hwclock": "UTC"}"#],

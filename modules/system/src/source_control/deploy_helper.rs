@@ -45,6 +45,10 @@ module! {
     name: "deploy_helper", collection: "community.general", aliases: [], effects: Local,
     tells_facts: true,
     traits: [fills_directory],
+    resources: |task| {
+        let directory = task.resources(Kind::Directory, "{path}");
+        if task.is("state", &["absent"]) { directory } else { directory.updated() }
+    },
     doc: "Manages a project's release directories and a symlink to the current release. The \
           `deploy_helper` fact contains the path for a new release.",
     examples: [

@@ -77,6 +77,7 @@ contract::module! {
     name: "git", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
     traits: [fills_directory, writes_unnamed_files],
+    resources: |task| task.resources(Kind::Checkout, "{dest}"),
     doc: "Clones a git repository or updates a checkout to a version. Needs `git` on the host. A \
           plan queries the remote for the version and shows the commits before and after.",
     examples: [

@@ -38,6 +38,14 @@ module! {
     name: "git_config", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    resources: |task| {
+        let pattern = match task.text("scope") {
+            Some("local") => "{name} of {repo}",
+            Some("file") => "{name} of {file}",
+            _ => "{name} of {scope=system}",
+        };
+        task.resources(Kind::GitSetting, pattern)
+    },
     doc: "Manages a git setting for the host, a user, a repository or a given file, using \
           `git config`.",
     examples: [

@@ -44,6 +44,7 @@ contract::arguments! {
 contract::module! {
     name: "subversion", collection: "ansible.builtin", aliases: [], effects: World,
     traits: [fills_directory],
+    resources: |task| task.resources(Kind::Checkout, "{dest}"),
     doc: "Checks out a Subversion repository or updates a checkout to a revision. Needs `svn` on \
           the host. A plan queries the repository for the revision.",
     examples: [

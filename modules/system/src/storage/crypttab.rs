@@ -33,6 +33,9 @@ module! {
     name: "crypttab", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
+    resources: |task| {
+        task.resources(Kind::File, "{path=/etc/crypttab}").entry("device", "{name}")
+    },
     doc: "Manages entries in `/etc/crypttab`, which lists the encrypted devices to unlock at \
           boot. Fields that the task omits are left unchanged.",
     examples: [

@@ -43,6 +43,9 @@ arguments! {
 
 module! {
     name: "filesystem", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::FileSystem, "{dev}").recreated_if(task.flag("force"))
+    },
     doc: "Creates a file system on a block device. Existing content is overwritten only with \
           `force`, whether it is another file system, a partition table, or a member of a RAID, \
           LVM or ZFS. A device that is mounted or otherwise in use is never overwritten.",

@@ -67,6 +67,10 @@ arguments! {
 
 module! {
     name: "parted", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::Partition, "{device} {number}")
+            .only_if(task.is("state", &["present", "absent"]))
+    },
     doc: "Creates, resizes and removes disk partitions, and sets their names and flags, with \
           `parted`.",
     examples: [

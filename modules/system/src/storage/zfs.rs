@@ -30,6 +30,7 @@ arguments! {
 
 module! {
     name: "zfs", collection: "community.general", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::ZfsDataset, "{name}"),
     doc: "Manages ZFS file systems, volumes and snapshots, and their properties. Missing parents \
           are created, and removing a dataset destroys its descendants. The module is tested \
           against a fake `zfs` command, not on a host with ZFS.",

@@ -32,6 +32,7 @@ arguments! {
 module! {
     name: "apache2_module", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| task.resources(Kind::ApacheModule, "{name}"),
     doc: "Enables or disables Apache modules on hosts that have `a2enmod`. The change takes \
           effect when Apache next starts or reloads. The task fails if the resulting \
           configuration is invalid.",

@@ -50,6 +50,7 @@ arguments! {
 
 module! {
     name: "haproxy", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::HaproxyServer, "{backend=*}/{host}").updated(),
     doc: "Manages the state and weight of HAProxy backend servers through the stats socket. \
           Changes are lost when HAProxy restarts. A server that is already in the requested state \
           is left unchanged.",

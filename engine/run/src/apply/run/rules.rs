@@ -1,6 +1,7 @@
 //! Enforces the restrictions of the inventory and of `--fail-on` during a run.
 
 use super::Run;
+use crate::rules::unstable::unknown_kind_warnings;
 use crate::rules::{HostRules, REQUIRE_PLAN};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{lock, read};
@@ -27,6 +28,8 @@ pub(crate) struct RunRules {
     is_plan_unreviewed: AtomicBool,
     /// The hosts on which a rule has refused something.
     refused_hosts: Mutex<HashSet<String>>,
+    /// The summaries of the warnings about `engine_protect` that have been reported.
+    warnings: Mutex<HashSet<String>>,
 }
 
 impl RunRules {
@@ -83,6 +86,18 @@ impl Run {
         let rules = Arc::new(rules);
         lock(&self.rules.cache).insert(host.to_owned(), (generation, rules.clone()));
         Ok(rules)
+    }
+
+    /// Warns about each entry of `engine_protect` whose kind is unknown, once per run.
+    pub(crate) fn warn_about_unknown_kinds(&self) {
+        let playbook_vars = read(&self.fleet.playbook_vars).clone();
+        let warnings = unknown_kind_warnings(&read(&self.fleet.inventory), Some(&playbook_vars));
+        for warning in warnings {
+            let is_new = lock(&self.rules.warnings).insert(warning.summary.clone());
+            if is_new {
+                self.warn(warning);
+            }
+        }
     }
 
     /// Returns what a task of `host` must not destroy. A delegated task often acts on behalf of its

@@ -5,6 +5,7 @@ use crate::declarations::spool::{Header, Reader};
 use crate::declarations::{Category, Declaration};
 use indexmap::IndexMap;
 use protocol::change::Action;
+use protocol::model::kind::Kind;
 use protocol::value::Value;
 use std::io;
 use std::rc::Rc;
@@ -91,12 +92,12 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
         else {
             continue;
         };
-        let before = Value::str(&old.name);
-        if old.name == new.name {
+        let before = Value::str(&old.resource.name);
+        if old.resource.name == new.resource.name {
             continue;
         }
-        difference.change.fields.push(if old.name.contains('\n') {
-            resource::planned_field("script", before, Value::str(&new.name))
+        difference.change.fields.push(if old.resource.name.contains('\n') {
+            resource::planned_field("script", before, Value::str(&new.resource.name))
         } else {
             resource::planned_field("instead of", Value::Null, before)
         });
@@ -132,8 +133,8 @@ fn add_stale_queries(
 
 /// Returns true if the read-only task `probe` appears to read the resource that has changed.
 fn reads_changed_resource(probe: &Declaration, difference: &Difference) -> bool {
-    let (kind, name) = (difference.change.kind.as_str(), difference.change.name.as_str());
-    let names = [name, difference.declaration.name.as_str()];
+    let (kind, name) = (Kind::of(&difference.change.kind), difference.change.name.as_str());
+    let names = [name, difference.declaration.resource.name.as_str()];
     if !matches!(difference.declaration.category, Category::State | Category::Rule)
         || name.is_empty()
     {
@@ -147,12 +148,12 @@ fn reads_changed_resource(probe: &Declaration, difference: &Difference) -> bool 
             names.contains(&word) || index > 0 && names.iter().any(is_service)
         })
     };
-    match probe.kind.as_str() {
-        "package_facts" => kind == "package",
-        "service_facts" => kind == "package" || kind == "unit",
-        "getent" => kind == "user" || kind == "group",
-        "find" => probe.name.split(", ").any(|directory| name.starts_with(directory)),
-        _ => is_mentioned(&probe.name),
+    match probe.resource.kind_name() {
+        "package_facts" => kind == Kind::Package,
+        "service_facts" => matches!(kind, Kind::Package | Kind::Unit),
+        "getent" => matches!(kind, Kind::User | Kind::Group),
+        "find" => probe.resource.name.split(", ").any(|directory| name.starts_with(directory)),
+        _ => is_mentioned(&probe.resource.name),
     }
 }
 

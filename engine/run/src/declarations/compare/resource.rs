@@ -3,6 +3,7 @@
 use crate::declarations::{Attribute, Category, Declaration, Origin};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
+use protocol::model::kind::{Kind, RECREATED_FIELD};
 use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::collections::BTreeSet;
@@ -181,7 +182,8 @@ impl DeclarationGroup {
     fn difference(&self, old: Option<&DeclarationGroup>) -> Difference {
         let first = self.first();
         let is_removal = first.action == Action::Delete;
-        let kind = old.filter(|_| is_removal).map(|old| old.first().kind.clone());
+        let kind =
+            old.filter(|_| is_removal).map(|old| old.first().resource.kind_name().to_owned());
         let certainty = self.certainty(old);
         let home = self.removed_home(old);
         // The attributes of a resource that was absent, or becomes so, are not worth comparing.
@@ -208,6 +210,9 @@ impl DeclarationGroup {
         if let Some(home) = home {
             fields.retain(|field| field.name != "home" && field.name != "remove");
             fields.push(planned_field("home", home.into(), Value::Null));
+        }
+        if let Some(old) = old {
+            describe_succession(old.first(), first, &mut fields);
         }
         let causes_change = |part: &&Positioned| {
             old.is_none() || part.1.attributes.iter().any(|attribute| is_changed(&attribute))
@@ -236,11 +241,14 @@ impl DeclarationGroup {
         let user = self.first();
         let removes_home =
             self.attribute("remove").is_some_and(|remove| &*remove.display_value != "false");
-        if user.kind != "user" || user.action != Action::Delete || !removes_home {
+        if user.resource.kind() != Kind::User || user.action != Action::Delete || !removes_home {
             return None;
         }
         let home = old.and_then(|old| old.attribute("home")).or(self.attribute("home"));
-        Some(home.map_or_else(|| format!("~{}", user.name), |home| home.display_value.to_string()))
+        Some(home.map_or_else(
+            || format!("~{}", user.resource.name),
+            |home| home.display_value.to_string(),
+        ))
     }
 
     fn causes(&self) -> impl Iterator<Item = (&String, &String)> {
@@ -296,6 +304,27 @@ impl DeclarationGroup {
     }
 }
 
+/// Adds to the changed `fields` what they do not show by themselves: which part of the resource
+/// they concern, and whether the resource is replaced.
+fn describe_succession(old: &Declaration, new: &Declaration, fields: &mut Vec<PlannedField>) {
+    let shows_part = fields.iter().any(|field| new.part_attributes.contains(&field.name));
+    if let Some(part) = new.resource.part.as_ref().filter(|_| !shows_part) {
+        fields.insert(0, planned_field(&part.noun, Value::Null, Value::str(&part.name)));
+    }
+    if old.action != Action::Create || new.action != Action::Create {
+        return;
+    }
+    if new.fixed_settings.iter().any(|setting| !old.fixed_settings.contains(setting)) {
+        fields.push(planned_field(RECREATED_FIELD, false.into(), true.into()));
+    }
+    // Tasks that write a file need no `state`.
+    if (old.resource.kind(), new.resource.kind()) == (Kind::File, Kind::Link)
+        && let Some(state) = fields.iter_mut().find(|field| field.name == "state")
+    {
+        state.before = Kind::File.name().into();
+    }
+}
+
 /// Joins the descriptions of unknown inputs.
 pub(crate) fn describe_unknown_inputs<'a>(
     causes: impl Iterator<Item = (&'a String, &'a String)>,
@@ -313,8 +342,8 @@ fn planned_change(
     fields: Vec<PlannedField>,
 ) -> PlannedChange {
     let (kind, name) = (
-        declaration.kind.clone(),
-        declaration.real_name.as_ref().unwrap_or(&declaration.name).clone(),
+        declaration.resource.kind_name().to_owned(),
+        declaration.real_name.as_ref().unwrap_or(&declaration.resource.name).clone(),
     );
     PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
 }

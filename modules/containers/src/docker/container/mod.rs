@@ -350,12 +350,74 @@ arguments! {
     } with docker connection
 }
 
+/// The options that Docker cannot change on an existing container.
+const FIXED_OPTIONS: &[&str] = &[
+    "image",
+    "command",
+    "entrypoint",
+    "user",
+    "working_dir",
+    "env",
+    "labels",
+    "hostname",
+    "domainname",
+    "interactive",
+    "tty",
+    "healthcheck",
+    "auto_remove",
+    "init",
+    "published_ports",
+    "exposed_ports",
+    "publish_all_ports",
+    "network_mode",
+    "links",
+    "mac_address",
+    "etc_hosts",
+    "dns_servers",
+    "dns_opts",
+    "dns_search_domains",
+    "volumes",
+    "volume_driver",
+    "volumes_from",
+    "mounts",
+    "tmpfs",
+    "storage_opts",
+    "read_only",
+    "shm_size",
+    "oom_score_adj",
+    "ulimits",
+    "devices",
+    "device_cgroup_rules",
+    "device_requests",
+    "capabilities",
+    "cap_drop",
+    "privileged",
+    "security_opts",
+    "groups",
+    "sysctls",
+    "cgroup_parent",
+    "cgroupns_mode",
+    "ipc_mode",
+    "pid_mode",
+    "userns_mode",
+    "uts",
+    "runtime",
+    "log_driver",
+    "log_options",
+];
+
 module! {
     name: "docker_container", collection: "community.docker", aliases: [], effects: World,
     traits: [
         prune_argument = Some(("state", "absent")),
         removal_argument = Some(("state", "absent")),
     ],
+    resources: |task| {
+        let compares = task.get("comparisons").is_none() && !task.flag("ignore_image");
+        task.resources(Kind::Container, "{name}")
+            .recreated_to_set(if compares { FIXED_OPTIONS } else { &[] })
+            .recreated_if(task.flag("recreate"))
+    },
     doc: "Manages Docker containers through the Docker Engine API. Every option that the task \
           sets is compared with the container. Differences are applied in place if Docker allows \
           it; otherwise the container is recreated. With `pull: always`, the registry is queried \

@@ -56,6 +56,7 @@ arguments! {
 
 module! {
     name: "docker_image_build", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| crate::docker::named_images(task, "{name}"),
     doc: "Builds an image from a directory on the host through the Docker Engine API. Neither the \
           Docker CLI nor buildx is required, so the features that need them are rejected: \
           `secrets`, `outputs` and multi-platform builds.",

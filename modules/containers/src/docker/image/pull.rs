@@ -32,6 +32,7 @@ arguments! {
 
 module! {
     name: "docker_image_pull", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| crate::docker::named_images(task, "{name}"),
     doc: "Pulls an image from a registry. The registry is queried first, so a plan shows whether \
           anything would be pulled.",
     examples: [r#"{"name": "nginx", "tag": "1.27"}"#, r#"{"name": "registry.example.org/app:2", "pull": "not_present"}"#],

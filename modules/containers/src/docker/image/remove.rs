@@ -21,6 +21,7 @@ arguments! {
 
 module! {
     name: "docker_image_remove", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| crate::docker::named_images(task, "{name}").removed_if(true),
     doc: "Removes an image or one of its tags.",
     examples: [r#"{"name": "app:1"}"#],
 }

@@ -24,6 +24,7 @@ arguments! {
 
 module! {
     name: "docker_image_tag", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| crate::docker::named_images(task, "{repository}"),
     doc: "Tags an existing image with additional names.",
     examples: [r#"{"name": "app:2", "repository": ["registry.example.org/app:2", "app:stable"]}"#],
 }

@@ -77,6 +77,12 @@ arguments! {
 
 module! {
     name: "docker_swarm", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::SwarmNode, "{node_id}")
+            .only_if(task.is("state", &["remove"]))
+            .removed_if(true)
+            .or(task.resources(Kind::Swarm, "swarm").updated())
+    },
     doc: "Manages a Docker daemon's swarm membership and, on a manager, the swarm's settings. The \
           join tokens are returned in `swarm_facts`.",
     examples: [

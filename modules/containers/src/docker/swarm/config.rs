@@ -39,6 +39,7 @@ arguments! {
 
 module! {
     name: "docker_config", collection: "community.docker", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::SwarmConfig, "{name}"),
     doc: "Manages swarm configs. A digest of the content is stored in a label, so that later runs \
           can detect changes.",
     examples: [r#"{"name": "app", "data": "content"}"#, r#"{"name": "app", "data_src": "/srv/app.conf", "rolling_versions": true}"#],

@@ -37,6 +37,7 @@ arguments! {
 module! {
     name: "docker_secret", collection: "community.docker", aliases: [], effects: World,
     traits: [secret_arguments = &["data"]],
+    resources: |task| task.resources(Kind::SwarmSecret, "{name}"),
     doc: "Manages swarm secrets. A digest of the content is stored in a label, so that later runs \
           can detect changes.",
     examples: [r#"{"name": "app", "data": "content"}"#, r#"{"name": "app", "data_src": "/srv/app.conf", "rolling_versions": true}"#],

@@ -15,6 +15,8 @@ const PATH_FIELDS: &[&str] = &[
     "attributes",
     "accessed",
     "modified",
+    "time",
+    "acl",
     DIRECTORY_CONTENTS_FIELD,
 ];
 
@@ -159,7 +161,7 @@ kinds! {
     IptablesChain("chain", &["state", "policy", "rules"]).through(Mechanism::Iptables);
     Ufw("firewall", &["state", "logging", "default"]).through(Mechanism::Ufw);
     UfwRule("firewall rule", &["state"]).through(Mechanism::Ufw);
-    Firewalld("firewalld", &["permanent", "running"]).through(Mechanism::Firewalld);
+    Firewalld("firewalld", &["permanent", "runtime"]).through(Mechanism::Firewalld);
     FirewalldZone("firewalld zone", &["state", "target"]).through(Mechanism::Firewalld);
     Connection("connection", &["state"]).open();
     OpenvswitchBridge("openvswitch bridge", &["state", "set"]).open();

@@ -72,6 +72,7 @@ contract::module! {
         uploads_src,
         writes_unnamed_files,
     ],
+    resources: |task| task.resources(Kind::Directory, "{dest}").updated(),
     doc: "Extracts a tar archive (plain, gzip, xz, zstd or bzip2) or a zip archive into a \
           directory. Only files that differ are written.",
     examples: [r#"{"src": "/nowhere.tar.gz", "dest": "/scratch", "remote_src": true, "creates": "/etc/passwd"}"#],

@@ -58,6 +58,11 @@ contract::module! {
         writes_companion_files,
         removal_argument = Some(("state", "absent")),
     ],
+    resources: |task| {
+        task.resources(Kind::File, "{path}")
+            .part("block", "{marker=# BEGIN ANSIBLE MANAGED BLOCK}")
+            .part_renamed(|marker| Some(marker.replace("{mark}", "BEGIN")))
+    },
     doc: "Inserts, updates or removes a block of lines between marker lines in a text file.",
     examples: [
         r#"{"path": "/scratch/hosts", "block": "10.0.0.1 a\n10.0.0.2 b", "create": true}"#,

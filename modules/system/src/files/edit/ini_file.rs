@@ -71,6 +71,12 @@ contract::module! {
     foresight: Edits,
     values: Lines,
     traits: [writes_companion_files],
+    resources: |task| {
+        task.resources(Kind::File, "{path}")
+            .part("setting", "[{section}] {option}")
+            .part("setting", "{option}")
+            .part("section", "{section}")
+    },
     doc: "Sets or removes an option in a section of an INI file, leaving the rest of the file \
           unchanged.",
     examples: [

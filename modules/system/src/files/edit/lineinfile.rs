@@ -61,6 +61,12 @@ contract::module! {
         removal_argument = Some(("state", "absent")),
         replacing_arguments = &["regexp", "search_string", "regex"],
     ],
+    resources: |task| {
+        task.resources(Kind::File, "{path}")
+            .part("line", "{line}")
+            .part("line", "matching {regexp}")
+            .part("line", "containing {search_string}")
+    },
     doc: "Ensures that a line is present in or absent from a text file.",
     examples: [
         r#"{"path": "/scratch/sshd_config", "regexp": "^#?PermitRootLogin", "line": "PermitRootLogin no", "create": true}"#,

@@ -37,6 +37,9 @@ contract::module! {
     name: "replace", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     traits: [only_touches_files],
+    resources: |task| {
+        task.resources(Kind::File, "{path}").part("text", "matching {regexp}")
+    },
     doc: "Replaces every match of a regular expression in a file.",
     examples: [r#"{"path": "/etc/passwd", "regexp": "^(no-such-user:.*)/bin/sh$", "replace": "\\1/usr/sbin/nologin"}"#],
 }

@@ -40,6 +40,7 @@ arguments! {
 
 module! {
     name: "openvswitch_bridge", collection: "openvswitch.openvswitch", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::OpenvswitchBridge, "{bridge}"),
     doc: "Manages Open vSwitch bridges.",
     examples: [r#"{"bridge": "br-int", "fail_mode": "secure"}"#, r#"{"bridge": "br-int", "state": "absent"}"#],
 }

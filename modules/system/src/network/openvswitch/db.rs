@@ -32,6 +32,7 @@ arguments! {
 
 module! {
     name: "openvswitch_db", collection: "openvswitch.openvswitch", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::OpenvswitchRecord, "{table} {record}"),
     doc: "Manages a value in the Open vSwitch database: a column of a record, or one key of a map \
           column.",
     examples: [

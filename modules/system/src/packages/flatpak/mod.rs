@@ -41,6 +41,10 @@ arguments! {
 
 module! {
     name: "flatpak", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        let is_for_user = task.is("method", &["user"]);
+        task.resources(if is_for_user { Kind::UserFlatpak } else { Kind::Flatpak }, "{name}")
+    },
     doc: "Manages Flatpak applications, system-wide or for one user. Both plan and apply query \
           the remotes for updates.",
     examples: [r#"{"name": "org.gimp.GIMP"}"#, r#"{"name": ["org.inkscape.Inkscape"], "state": "latest", "method": "user"}"#],

@@ -30,6 +30,10 @@ arguments! {
 
 module! {
     name: "flatpak_remote", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        let is_for_user = task.is("method", &["user"]);
+        task.resources(if is_for_user { Kind::UserFlatpakRemote } else { Kind::FlatpakRemote }, "{name}")
+    },
     doc: "Manages Flatpak remotes, the repositories that applications are installed from.",
     examples: [
         r#"{"name": "flathub", "flatpakrepo_url": "https://dl.flathub.org/repo/flathub.flatpakrepo"}"#,

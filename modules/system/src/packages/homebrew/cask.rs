@@ -37,6 +37,10 @@ arguments! {
 
 module! {
     name: "homebrew_cask", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::Cask, "{name}")
+            .removed_if(task.is("state", &["absent", "removed", "uninstalled"]))
+    },
     doc: "Manages macOS applications with Homebrew. Tested against sample `brew` output, not on a \
           Mac.",
     examples: [r#"{"name": "firefox"}"#, r#"{"name": ["alfred"], "state": "absent"}"#],

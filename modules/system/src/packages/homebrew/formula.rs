@@ -38,6 +38,10 @@ arguments! {
 module! {
     name: "homebrew", collection: "community.general", aliases: [], effects: World,
     traits: [name_accepts_list],
+    resources: |task| {
+        task.resources(Kind::Formula, "{name}")
+            .removed_if(task.is("state", &["absent", "removed", "uninstalled"]))
+    },
     doc: "Manages Homebrew formulae on macOS and Linux. Homebrew does not run as root, so set \
           `become_user` to its owner. Tested against sample `brew` output, not on a Mac.",
     examples: [r#"{"name": "jq"}"#, r#"{"name": ["git", "neovim"], "state": "latest", "update_homebrew": true}"#],

@@ -25,6 +25,7 @@ arguments! {
 
 module! {
     name: "homebrew_tap", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::Tap, "{name}"),
     doc: "Manages Homebrew taps, which are additional repositories of formulae and casks. Tested \
           against sample `brew` output, not on a Mac.",
     examples: [r#"{"name": "hashicorp/tap"}"#, r#"{"name": "shop/tools", "url": "https://git.example.org/shop/homebrew-tools.git"}"#],

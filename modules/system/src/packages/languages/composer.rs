@@ -48,6 +48,7 @@ contract::arguments! {
 contract::module! {
     name: "composer", collection: "community.general", aliases: [], effects: World,
     traits: [fills_directory],
+    resources: |task| task.resources(Kind::ComposerProject, "{working_dir}").updated(),
     doc: "Manages PHP dependencies with Composer. For `install` and `update`, both plan and apply \
           ask Composer whether there is anything to do. For `require` and `remove`, the task is \
           compared with `composer.json`.",

@@ -53,6 +53,7 @@ arguments! {
 
 module! {
     name: "gem", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::Gem, "{name}"),
     doc: "Manages Ruby gems, for one user or system-wide. The installed versions are queried from \
           `gem`.",
     examples: [r#"{"name": "vagrant", "version": "1.0"}"#, r#"{"name": "rake", "state": "latest", "user_install": false}"#],

@@ -51,6 +51,7 @@ arguments! {
 module! {
     name: "npm", collection: "community.general", aliases: [], effects: World,
     traits: [fills_directory],
+    resources: |task| task.resources(Kind::Npm, "{path=global} {name=package.json}"),
     doc: "Manages Node.js packages, in a project directory or globally. The installed versions \
           are queried from npm.",
     examples: [r#"{"name": "coffee-script", "version": "1.6.1", "global": true}"#, r#"{"path": "/srv/app", "ci": true}"#],

@@ -60,6 +60,13 @@ module! {
     foresight: Declares,
     one_of: ["name", "requirements", "virtualenv"],
     traits: [fills_directory, name_accepts_list],
+    resources: |task| {
+        // A plan starts the name with the `pip` program, which only the host can find.
+        task.resources(Kind::PythonPackage, "{name}")
+            .renamed(|requirement| Spec::parse(requirement).name.unwrap_or(requirement.to_owned()))
+            .or(task.resources(Kind::PythonPackage, "from {requirements}"))
+            .or(task.resources(Kind::VirtualEnvironment, "{virtualenv}").removed_if(false))
+    },
     doc: "Manages Python packages with the host's pip. If a package has no pinned version, the \
           version that pip chooses is known after apply. Extras, upgrades and `extra_args` are \
           checked with a dry run of pip that uses only wheels. If that cannot decide, the plan \

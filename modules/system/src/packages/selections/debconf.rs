@@ -36,6 +36,7 @@ module! {
     name: "debconf", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    resources: |task| task.resources(Kind::DebconfAnswer, "{question}"),
     doc: "Preseeds answers to the configuration questions of Debian packages. A package that is \
           already installed applies them when it is reconfigured.",
     examples: [r#"{"name": "tzdata", "question": "tzdata/Areas", "vtype": "select", "value": "Europe"}"#],

@@ -33,6 +33,7 @@ arguments! {
 
 module! {
     name: "dpkg_divert", collection: "community.general", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::Diversion, "{path}"),
     doc: "Manages diversions of package files on Debian and its derivatives.",
     examples: [r#"{"path": "/usr/bin/busybox"}"#, r#"{"path": "/usr/bin/foobar", "state": "absent", "rename": true, "force": true}"#],
 }

@@ -25,6 +25,7 @@ module! {
     name: "dpkg_selections", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
+    resources: |task| task.resources(Kind::Selection, "{name}").updated(),
     doc: "Marks a package in dpkg to be installed, held at its version or removed. The module \
           itself installs and removes nothing.",
     examples: [r#"{"name": "python3", "selection": "hold"}"#],

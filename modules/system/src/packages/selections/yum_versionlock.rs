@@ -23,6 +23,7 @@ arguments! {
 
 module! {
     name: "yum_versionlock", collection: "community.general", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::VersionLock, "{name}"),
     doc: "Locks packages to their version with the `versionlock` plugin of yum and dnf. Tested \
           against sample output of the plugin, not on a real host.",
     examples: [r#"{"name": ["httpd", "nginx"]}"#, r#"{"name": "httpd", "state": "absent"}"#],

@@ -40,6 +40,12 @@ arguments! {
 module! {
     name: "apt_key", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
+    resources: |task| {
+        task.resources(Kind::File, "{keyring=/etc/apt/trusted.gpg}")
+            .entry("key", "{id}")
+            .entry("key", "{url}")
+            .entry("key", "{file}")
+    },
     doc: "Manages the keys that apt trusts for all repositories. Needs neither gpg nor apt-key. \
           Prefer giving each repository its own key, with `deb822_repository` or `signed-by`.",
     examples: [

@@ -44,6 +44,15 @@ module! {
     foresight: Declares,
     values: Lines,
     traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        let in_directory = |name: &str| format!("{SOURCES_DIR}/{}.list", safe_file_name(name));
+        task.resources(Kind::File, "{filename}")
+            .renamed(|name| in_directory(name.trim_end_matches(".list")))
+            .or(task.resources(Kind::File, "{repo}").renamed(|repo| {
+                in_directory(&file_name_from_url(repo))
+            }))
+            .entry("line", "{repo}")
+    },
     doc: "Manages a one-line apt source in a file in `/etc/apt/sources.list.d`. A source that \
           already exists in any file is left there.",
     examples: [
@@ -54,6 +63,13 @@ module! {
 
 const SOURCES_LIST: &str = "/etc/apt/sources.list";
 const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
+
+/// Replaces the characters that apt does not accept in the name of a source file.
+fn safe_file_name(name: &str) -> String {
+    name.chars()
+        .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
+        .collect()
+}
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.repo.trim().is_empty() {
@@ -79,10 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .clone()
                 .map(|n| n.trim_end_matches(".list").to_string())
                 .unwrap_or(default_file_name);
-            let name = name
-                .chars()
-                .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
-                .collect::<String>();
+            let name = safe_file_name(&name);
             (
                 add_source(
                     args,

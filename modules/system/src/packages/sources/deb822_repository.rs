@@ -73,6 +73,10 @@ module! {
     foresight: Declares,
     values: Lines,
     traits: [owns_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        task.resources(Kind::File, "{name}")
+            .renamed(|name| format!("{SOURCES_DIR}/{}.sources", slug(name)))
+    },
     doc: "Manages an apt repository in deb822 format, along with its signing key. It does not \
           update the package lists; use `apt` with `update_cache` for that.",
     examples: [

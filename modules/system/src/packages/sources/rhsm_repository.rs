@@ -25,6 +25,7 @@ arguments! {
 
 module! {
     name: "rhsm_repository", collection: "community.general", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::SubscriptionRepository, "{name}").updated(),
     doc: "Enables and disables the repositories of a Red Hat subscription with \
           `subscription-manager`. The host must be registered. Tested against sample output, not \
           on a subscribed host.",

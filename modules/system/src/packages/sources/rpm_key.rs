@@ -28,6 +28,7 @@ arguments! {
 
 module! {
     name: "rpm_key", collection: "ansible.builtin", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::RpmKey, "{key}"),
     doc: "Manages the keys that rpm uses to verify packages. Does not need gpg.",
     examples: [r#"{"key": "https://example.com/RPM-GPG-KEY"}"#, r#"{"key": "DEADB33F", "state": "absent"}"#],
 }

@@ -122,6 +122,11 @@ module! {
     foresight: Declares,
     values: Lines,
     traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        task.resources(Kind::File, "{reposdir=/etc/yum.repos.d}/{file}.repo")
+            .or(task.resources(Kind::File, "{reposdir=/etc/yum.repos.d}/{name}.repo"))
+            .entry("repository", "{name}")
+    },
     doc: "Manages a yum or dnf repository, which is a section of a file in `/etc/yum.repos.d`. \
           Other sections of the file are left unchanged. A file that becomes empty is deleted.",
     examples: [

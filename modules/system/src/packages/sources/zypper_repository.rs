@@ -44,6 +44,9 @@ arguments! {
 
 module! {
     name: "zypper_repository", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::Repository, "{name}").or(task.resources(Kind::Repository, "{repo}"))
+    },
     doc: "Manages SUSE and openSUSE repositories with zypper. Tested against sample output of \
           zypper 1.14, not on a real host.",
     examples: [

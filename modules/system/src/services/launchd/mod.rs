@@ -38,6 +38,7 @@ arguments! {
 
 module! {
     name: "launchd", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::Service, "{name}").updated(),
     doc: "Manages macOS services. Tested against a mock `launchctl`, not on a Mac.",
     examples: [r#"{"name": "org.memcached", "state": "started", "enabled": true}"#, r#"{"name": "com.openssh.sshd", "plist": "ssh.plist", "state": "restarted"}"#],
 }

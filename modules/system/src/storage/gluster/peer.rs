@@ -26,6 +26,7 @@ arguments! {
 
 module! {
     name: "gluster_peer", collection: "gluster.gluster", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::GlusterPeer, "{nodes}"),
     doc: "Manages the members of a GlusterFS trusted pool. Run it on one host of the pool, with \
           `run_once`.",
     examples: [r#"{"nodes": ["store-1", "store-2"]}"#, r#"{"nodes": ["store-2"], "state": "absent", "force": true}"#],

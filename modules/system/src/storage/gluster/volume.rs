@@ -53,6 +53,7 @@ arguments! {
 
 module! {
     name: "gluster_volume", collection: "gluster.gluster", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::GlusterVolume, "{name}"),
     doc: "Creates, expands, starts, stops and deletes GlusterFS volumes, and sets their options. \
           Run it on one host of the pool, with `run_once`. Bricks are added but never removed, \
           since that would lose files.",

@@ -48,6 +48,7 @@ arguments! {
 
 module! {
     name: "lvg", collection: "community.general", aliases: [], effects: World,
+    resources: |task| task.resources(Kind::VolumeGroup, "{vg}"),
     doc: "Manages LVM volume groups. A device with existing content is added only with `force`. \
           `state: inactive` also disables automatic activation at boot, if the host's LVM \
           supports that.",

@@ -45,6 +45,11 @@ arguments! {
 
 module! {
     name: "lvol", collection: "community.general", aliases: [], effects: World,
+    resources: |task| {
+        task.resources(Kind::LogicalVolume, "{vg}/{snapshot}")
+            .or(task.resources(Kind::LogicalVolume, "{vg}/{lv}"))
+            .or(task.resources(Kind::LogicalVolume, "{vg}/{thinpool}"))
+    },
     doc: "Manages LVM logical volumes, including thin volumes, thin pools and snapshots. Sizes \
           are rounded to whole extents: absolute sizes up, percentages down.",
     examples: [

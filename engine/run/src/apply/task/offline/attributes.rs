@@ -48,16 +48,33 @@ impl RenderedArgument {
         }
     }
 
-    /// Returns a digest of the value, or `None` if `text` shows the value in full and can be
-    /// compared instead. Adds the value's unknown inputs to the declaration.
-    pub(super) fn digest(&self, declaration: &mut Declaration) -> Option<String> {
-        let is_plain = self.display_text.is_none()
+    /// Returns true if `text` shows the value in full.
+    pub(super) fn is_plain(&self) -> bool {
+        self.display_text.is_none()
             && !url_passwords::is_in_value(&self.value)
             && !self.value.has_secret()
             && private_keys::redact_value(&self.value).is_none()
             && self.value.first_unknown().is_none()
-            && self.value.as_str().is_none_or(|text| text.len() <= MAX_SHOWN_BYTES);
-        if is_plain {
+            && self.value.as_str().is_none_or(|text| text.len() <= MAX_SHOWN_BYTES)
+    }
+
+    /// Returns the value with text in place of each part that cannot be shown.
+    pub(super) fn displayed_value(&self) -> Value {
+        let of = |value: &Value| RenderedArgument::new("", value.clone()).displayed_value();
+        match &self.value {
+            _ if self.is_plain() => self.value.clone(),
+            Value::List(items) if self.display_text.is_none() => Value::list(items.iter().map(of)),
+            Value::Map(entries) if self.display_text.is_none() => {
+                entries.iter().map(|(key, item)| (of(key), of(item))).collect::<Map>().into()
+            }
+            _ => Value::Str(self.text()),
+        }
+    }
+
+    /// Returns a digest of the value, or `None` if `text` shows the value in full and can be
+    /// compared instead. Adds the value's unknown inputs to the declaration.
+    pub(super) fn digest(&self, declaration: &mut Declaration) -> Option<String> {
+        if self.is_plain() {
             return None;
         }
         let mut builder = IdentityBuilder::default();

@@ -142,7 +142,8 @@ fn render_task(
     if let Subject::Resource(resource) = subject {
         declarations.retain(|candidate| {
             candidate.category != Category::Probe
-                && resource.matches_resource(&candidate.kind, &candidate.name)
+                && resource
+                    .matches_resource(candidate.resource.kind_name(), &candidate.resource.name)
         });
         if declarations.is_empty() {
             return None;

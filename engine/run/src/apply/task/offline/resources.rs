@@ -1,14 +1,19 @@
 //! Derives the resources that a task declares from its arguments. Kinds and names are those that a
 //! live plan shows, as far as the arguments determine them.
+//!
+//! Most modules name their own resources (see `named`). Files, packages, units and commands are
+//! handled here, by their modules' traits, because they need the controller's files and snapshot.
+
+mod named;
 
 use super::attributes::{self, RenderedArgument};
 use super::{content, redacted_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
+use crate::apply::module::subject::only_subject_argument;
 use crate::apply::module::target::{changed_delegate, delegate_host};
 use crate::declarations::{BECOME_USER, Category, Declaration, describe_unknown_inputs};
 use crate::vars::HostScope;
-use contract::module::Foresight;
 use language::diagnostic::Diagnostic;
 use language::files::planned;
 use language::template::{Binding, OMIT, Scope};
@@ -17,6 +22,7 @@ use playbook::controller_actions::traits;
 use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, PACKAGE_LISTS};
+use protocol::model::kind::Kind;
 use protocol::unstable::withheld::is_metadata;
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use std::ffi::OsStr;
@@ -25,8 +31,6 @@ use std::path::Path;
 
 const PATH_ARGUMENTS: [&str; 2] = ["path", "dest"];
 const COMMAND_ARGUMENTS: [&str; 4] = ["_raw_params", "cmd", "command", "argv"];
-/// The arguments that may name a resource, in order of preference.
-const NAME_ARGUMENTS: [&str; 8] = ["name", "path", "paths", "dest", "repo", "url", "user", "src"];
 /// The arguments that may name a file on the controller.
 const SOURCE_ARGUMENTS: [&str; 2] = ["src", "template"];
 /// The arguments of package modules that concern the package lists.
@@ -66,23 +70,21 @@ pub(super) fn declare(
     let arguments = attributes::normalize(ctx, scope, module, args);
     let mut task =
         DeclarationBuilder { ctx, scope, module, arguments, error, declarations: Vec::new() };
-    let definition = modules::registry::find(module);
     if reports_facts(module) || modules::registry::is_read_only(module) {
         task.declare_query();
         return task.declarations;
     }
+    let named_resources = task.named_resources();
     task.add_keyword_attributes();
     match module {
+        _ if !named_resources.is_empty() => task.declare_named(&named_resources),
         "copy" | "template" => task.declare_copy(template),
         "raw" => task.declare_command(is_recorded),
         _ if traits(module).takes_command_line => task.declare_command(is_recorded),
         _ if traits(module).installs_packages => task.declare_packages(),
         _ if traits(module).manages_service => task.declare_service(),
         _ if traits(module).manages_paths => task.declare_path(),
-        _ if definition.is_some_and(|definition| definition.foresight == Foresight::Edits) => {
-            task.declare_edit()
-        }
-        _ => task.declare_by_name(),
+        _ => task.declare_subject(),
     }
     task.declarations
 }
@@ -172,7 +174,7 @@ impl DeclarationBuilder<'_> {
         (family, kind): (&str, &str),
         name: &RenderedArgument,
         extra_settings: &[RenderedArgument],
-    ) {
+    ) -> &mut Declaration {
         let mut declaration = Declaration::new(category, kind, name.text().to_string());
         declaration.action = action;
         let identity = name.digest(&mut declaration);
@@ -184,13 +186,14 @@ impl DeclarationBuilder<'_> {
         let target =
             delegate_host(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
         let target = target.filter(|target| target != self.ctx.host);
-        let identity = identity.as_deref().unwrap_or(&declaration.name);
+        let identity = identity.as_deref().unwrap_or(&declaration.resource.name);
         declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
-        declaration.delegate = changed_delegate(self.ctx, self.scope);
-        if kind == "unit" && declaration.delegate.is_none() {
+        declaration.resource.machine = changed_delegate(self.ctx, self.scope);
+        if Kind::of(kind) == Kind::Unit && declaration.resource.machine.is_none() {
             let collector = self.ctx.run.mode.collector();
-            declaration.real_name = collector
-                .and_then(|collector| collector.aliased_unit(self.ctx.host, &declaration.name));
+            declaration.real_name = collector.and_then(|collector| {
+                collector.aliased_unit(self.ctx.host, &declaration.resource.name)
+            });
         }
         for setting in self.arguments.iter().chain(extra_settings) {
             if self.scope.hidden {
@@ -210,17 +213,31 @@ impl DeclarationBuilder<'_> {
         declaration.attributes.sort_by(|a, b| a.name.cmp(&b.name));
         declaration.error =
             self.error.as_ref().map(|error| redacted_message(self.ctx, self.scope, &error.summary));
-        if family == PATH_KEY_PREFIX && declaration.delegate.as_deref() == Some("localhost") {
+        if family == PATH_KEY_PREFIX && declaration.resource.machine.as_deref() == Some("localhost")
+        {
             // A later task may read the file on the controller.
             let planned_content = declaration.identity().described_as("a task on the controller");
-            planned::mark_content_unknown(Path::new(&declaration.name), &planned_content.label());
+            planned::mark_content_unknown(
+                Path::new(&declaration.resource.name),
+                &planned_content.label(),
+            );
         }
+        let index = self.declarations.len();
         self.declarations.push(declaration);
+        &mut self.declarations[index]
     }
 
     /// Removes the argument that names the resource. Without one, the name is empty.
     fn take_name(&mut self, names: &[&str]) -> RenderedArgument {
         self.take(names).unwrap_or_else(|| RenderedArgument::new("name", "".into()))
+    }
+
+    /// Removes the argument by which a plan names a task that it cannot predict.
+    fn take_subject(&mut self) -> RenderedArgument {
+        let names = self.arguments.iter().map(|setting| (Value::str(&setting.name), Value::Null));
+        let subject = only_subject_argument(&names.collect());
+        let name = subject.keys().next().and_then(Value::as_str);
+        self.take_name(name.as_slice())
     }
 
     /// Declares a read-only task, if its result is used or its arguments have an error.
@@ -229,7 +246,11 @@ impl DeclarationBuilder<'_> {
         let category = if self.error.is_some() { Category::Failure } else { Category::Probe };
         let is_used = self.ctx.task.register.is_some() || reports_facts(self.module);
         if is_used || category == Category::Failure {
-            let mut name = self.take_name(&NAME_ARGUMENTS);
+            let named = self.named_resources();
+            let mut name = match named.first().and_then(|resource| resource.sources.first()) {
+                Some(source) => self.take_name(&[source.argument]),
+                None => self.take_subject(),
+            };
             if let Some(items) = name.value.redacted().as_list() {
                 let items: Vec<String> = items.iter().map(Value::to_string).collect();
                 name.display_text = Some(items.join(", ").into());
@@ -312,7 +333,7 @@ impl DeclarationBuilder<'_> {
         }
         let Some(names) = self.take(&["name"]) else {
             if self.arguments.iter().any(|setting| setting.name != BECOME_USER) {
-                self.declare_by_name();
+                self.declare_subject();
             }
             return;
         };
@@ -341,7 +362,7 @@ impl DeclarationBuilder<'_> {
 
     fn declare_service(&mut self) {
         let Some(mut name) = self.take(&["name"]) else {
-            self.declare_by_name();
+            self.declare_subject();
             return;
         };
         if let Value::Str(text) = &name.value
@@ -352,7 +373,9 @@ impl DeclarationBuilder<'_> {
         // Two restarts are not the same as one.
         let is_event = matches!(self.string_argument("state"), Some("restarted" | "reloaded"));
         let category = if is_event { Category::Rule } else { Category::State };
-        self.push_declaration((category, Action::Update), ("unit", "unit"), &name, &[]);
+        let kind = Kind::Unit.name();
+        self.push_declaration((category, Action::Update), (kind, kind), &name, &[]).is_partial =
+            is_event;
     }
 
     fn declare_path(&mut self) {
@@ -371,31 +394,17 @@ impl DeclarationBuilder<'_> {
         self.push_declaration((Category::State, action), (PATH_KEY_PREFIX, kind), &path, &[]);
     }
 
-    /// Declares an edit to part of a file, such as by `lineinfile`.
-    fn declare_edit(&mut self) {
-        match self.take(&PATH_ARGUMENTS) {
-            Some(path) => self.push_declaration(
-                (Category::Rule, Action::Update),
-                (PATH_KEY_PREFIX, "file"),
-                &path,
-                &[],
-            ),
-            None => self.declare_by_name(),
-        }
-    }
-
-    /// Declares the resources of any other module, with the module as their kind.
-    fn declare_by_name(&mut self) {
+    /// Declares a task whose module names no resource, as a plan shows a task that it cannot
+    /// predict: with the module as the kind, and the task's subject as the name.
+    fn declare_subject(&mut self) {
         self.attach_project_files();
-        let names = self.take_name(&NAME_ARGUMENTS);
-        let category =
-            if matches!(self.module, "user" | "group") { Category::State } else { Category::Rule };
+        let names = self.take_subject();
         let is_event = traits(self.module).only_runs_program || self.module == "reboot";
         let action = if is_event { Action::Run } else { self.creation_or_removal() };
         let definition = modules::registry::find(self.module);
         let kind = definition.map_or(self.module, |definition| definition.name);
         for name in split_names(names) {
-            self.push_declaration((category, action), (kind, kind), &name, &[]);
+            self.push_declaration((Category::Rule, action), (kind, kind), &name, &[]);
         }
     }
 

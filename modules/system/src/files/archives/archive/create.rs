@@ -41,6 +41,7 @@ arguments! {
 
 module! {
     name: "archive", collection: "community.general", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::File, "{dest}"),
     doc: "Packs files and directories on the host into a tar archive (plain, gzip, xz, zstd or \
           bzip2) or a zip archive. A single file is only compressed. An existing archive with the same \
           contents is left unchanged. Zip archives are built in memory.",

@@ -69,6 +69,7 @@ arguments! {
 module! {
     name: "xml", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
+    resources: |task| task.resources(Kind::File, "{path}").part("node", "{xpath}"),
     doc: "Queries and edits the elements, attributes and text of an XML file. Supports XPath 1.0 \
           except for variables. Entities declared in the document are preserved as written. A \
           changed file is written as UTF-8 with an XML declaration; an unchanged file is left \

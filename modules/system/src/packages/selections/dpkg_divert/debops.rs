@@ -30,6 +30,7 @@ arguments! {
 
 module! {
     name: "dpkg_divert", collection: "debops.debops", aliases: [], effects: Local,
+    resources: |task| task.resources(Kind::Diversion, "{path}"),
     doc: "Manages diversions of package files, with the arguments that DebOps uses.",
     examples: [r#"{"path": "/etc/nginx/nginx.conf"}"#, r#"{"name": "/etc/nginx/nginx.conf", "state": "absent", "delete": true}"#],
 }
