@@ -44,9 +44,9 @@ pub use crate::system::{
     alternatives, capabilities, hostname, locale_gen, modprobe, sysctl, timezone,
 };
 pub use crate::web::{apache2_module, get_url, haproxy, uri};
+pub use formats::python_regex as pattern;
 pub use host::files::content::large_content as bulk;
 pub use host::files::encoding;
-pub use host::formats::python_regex as pattern;
 pub use protocol::{change, hash_map as fast, ledger, messages as wire, value};
 
 pub(crate) mod agent_undo {

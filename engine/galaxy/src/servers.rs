@@ -461,7 +461,7 @@ pub(super) enum JsonResponse {
 
 /// Percent-encodes a value for a form or a query string.
 pub fn percent_encode(value: &str) -> String {
-    host::formats::percent::encode(value)
+    formats::percent::encode(value)
 }
 
 /// Reads a signature from a local path, a `file://` URL or a web URL. Web requests use the settings

@@ -1,7 +1,7 @@
 //! Host patterns: <https://docs.ansible.com/ansible/latest/inventory_guide/intro_patterns.html>.
 
 use super::{Inventory, LOCALHOST_NAMES, host_names};
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Source;

@@ -4,7 +4,7 @@
 use super::builder::InventoryBuilder;
 use super::formats::{ini, script, toml, vagrant, yaml};
 use super::{Inventory, ReadOptions, files};
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::{Source, SourceLocation};
 use std::fs;

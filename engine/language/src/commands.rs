@@ -1,7 +1,7 @@
 //! Helpers for the arguments and output of external commands.
 
 use crate::diagnostic::{Diagnostic, Result};
-use host::formats::shell::{self, Dialect, SplitError};
+use formats::shell::{self, Dialect, SplitError};
 
 /// Splits a line into words as a POSIX shell would, honouring quotes and backslashes. Nothing is
 /// expanded.

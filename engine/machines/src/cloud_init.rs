@@ -1,7 +1,7 @@
 //! The cloud-config that an inventory adds to a machine's seed.
 
 use crate::declaration::invalid_error;
-use host::formats::digest;
+use formats::digest;
 use language::diagnostic::Result;
 use language::yaml::{Data, Node};
 use serde_json::{Map, Value};

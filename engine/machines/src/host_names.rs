@@ -2,7 +2,7 @@
 
 use crate::error::output_of;
 use crate::state::Instance;
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use language::diagnostic::Result;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

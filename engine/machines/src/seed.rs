@@ -6,7 +6,7 @@ use crate::fat;
 use crate::host_names::{self, HostNames};
 use crate::ssh::{Keys, USER};
 use crate::state::{create_private_directory, write_private};
-use host::formats::digest;
+use formats::digest;
 use language::diagnostic::{Diagnostic, Result};
 use serde_json::json;
 use std::net::Ipv4Addr;

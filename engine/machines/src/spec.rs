@@ -1,6 +1,6 @@
 //! A machine's virtual hardware, as declared and as recorded.
 
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 

@@ -4,7 +4,7 @@ use crate::error::{io_error, system_error};
 use crate::host_names::HostNames;
 use crate::process;
 use crate::spec::Spec;
-use host::formats::digest;
+use formats::digest;
 use language::diagnostic::Result;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, DirBuilder, File, TryLockError};

@@ -9,7 +9,7 @@ use crate::qemu::{Qemu, parse_version};
 use crate::spec::{Arch, GIB, MIB, parse_size};
 use crate::state::{Instance, RECORD_VERSION, Record, Store};
 use crate::{error, fat, host_names, presets, process, resources, seed, ssh};
-use host::formats::digest;
+use formats::digest;
 use language::diagnostic::Result;
 use language::source::Source;
 use std::io::{BufRead, BufReader, Write};

@@ -472,7 +472,7 @@ impl SavedPlan {
         for (path, digest) in &self.inputs {
             let display_path = path.display();
             match std::fs::read(path) {
-                Ok(bytes) if host::formats::digest::content_hash(&bytes) == *digest => {}
+                Ok(bytes) if formats::digest::content_hash(&bytes) == *digest => {}
                 Ok(_) => {
                     messages.push(format!("`{display_path}` has changed since the plan was saved"))
                 }

@@ -68,7 +68,7 @@ impl Files {
             return document.clone();
         }
         let bytes = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
-        let digest = host::formats::digest::content_hash(&bytes);
+        let digest = formats::digest::content_hash(&bytes);
         let document = self.parse_document(path, bytes);
         self.state().documents.insert(path.to_path_buf(), (digest, document.clone()));
         document

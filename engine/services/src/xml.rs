@@ -1,6 +1,6 @@
 //! Reads XML responses.
 
-use host::formats::xml::tree::{Name, NodeId, ParseOptions, Tree};
+use formats::xml::tree::{Name, NodeId, ParseOptions, Tree};
 
 /// The namespace of `xsi:type` attributes.
 const XSI_NAMESPACE: &str = "http://www.w3.org/2001/XMLSchema-instance";

@@ -1,6 +1,6 @@
 //! Shell quoting and word splitting.
 
-pub use host::formats::shell::quoted as quote;
+pub use formats::shell::quoted as quote;
 pub use language::commands::split_args;
 
 #[cfg(test)]

@@ -13,7 +13,6 @@ pub use crate::clients::docker::{self, build_context as context};
 pub use crate::clients::{http as web, zookeeper};
 pub use crate::files::attributes::path_info as attributes;
 pub use crate::files::edit::{crontabs, temporary, whole_file as edit};
-pub use crate::formats::digest;
 pub use crate::processes::{background as jobs, prompts as dialogue, shell_words as words, wait};
 pub use crate::services::{init_scripts as init, systemd as units};
 pub use crate::system::{kernel, mounts, settings};
@@ -21,7 +20,19 @@ pub use crate::{
     AccountResolver as Names, BlobSource as Blobs, CONTENT_NOT_RECORDED as ONLY_ITS_PLAYBOOK,
     CivilTime as Moment, load_or_create_key as own_key, root_filesystem_id as tree,
 };
+pub use ::formats::digest;
 pub use protocol::messages::RollbackState as Guarded;
+
+/// Data formats used on hosts.
+pub mod formats {
+    pub use ::formats::{
+        authorized_keys, calendar, command_line, digest, ini, openpgp, passwd, percent,
+        python_regex, shell, xml,
+    };
+
+    /// Has no public items.
+    pub mod path_serialization {}
+}
 
 pub(crate) mod large_content {
     pub use crate::large_content::{
@@ -86,17 +97,6 @@ pub(crate) mod firewall {
 
 pub(crate) mod firewall_published {
     pub use crate::firewall::published::PUBLISHED_PORT_HINT as WHO_DECIDES;
-}
-
-pub(crate) mod formats_digest {
-    pub use crate::formats::digest::{
-        CONTENT_ALGORITHM as CONTENT, ContentHasher as Naming, compute as of,
-        compute_in_parallel as side_by_side, content_hash as content,
-    };
-}
-
-pub(crate) mod formats_xml_tree {
-    pub use crate::formats::xml::tree::{NodeId as Id, ParseOptions as Reading};
 }
 
 pub(crate) mod processes_wait {
@@ -201,28 +201,6 @@ pub(crate) mod files {
         AssumptionLog as Guesses, ChattrFlags as Flags, DesiredPath as Desired, FileStamp as Stamp,
         display_path as shown_path,
     };
-}
-
-pub(crate) mod formats_calendar {
-    pub use crate::formats::calendar::{CivilTime as Moment, civil_from_days as civil};
-}
-
-pub(crate) mod formats_openpgp {
-    pub use crate::formats::openpgp::{
-        armor as armored, normalise_key_id as plain_id, parse_keyring as keys,
-    };
-}
-
-pub(crate) mod formats_shell {
-    pub use crate::formats::shell::split_words as words;
-}
-
-pub(crate) mod formats_xml_evaluate {
-    pub use crate::formats::xml::evaluate::XPathValue as Found;
-}
-
-pub(crate) mod formats_xml_xpath {
-    pub use crate::formats::xml::xpath::NodeTest as Test;
 }
 
 pub(crate) mod overlay {

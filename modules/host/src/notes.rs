@@ -2,8 +2,8 @@
 //! A module must also work without its note.
 
 use crate::Host;
-use crate::formats::digest::content_hash;
 use crate::state_files::store;
+use formats::digest::content_hash;
 use std::collections::BTreeMap;
 
 const FILE: &str = "notes.json";

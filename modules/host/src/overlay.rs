@@ -6,11 +6,11 @@ mod package_archive;
 mod package_lists;
 mod package_names;
 mod package_scripts;
+mod path_serialization;
 mod plausibility;
 mod searches;
 mod units;
 
-use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
 use creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects, likeliest_package};
 use package_archive::files_of_archive;

@@ -2,9 +2,9 @@
 
 use crate::Host;
 use crate::calls::memory_file;
-use crate::formats::shell::io_error_message;
-use crate::rollback::access;
-use crate::secret_files::SecretFiles;
+use crate::command::io_error_message;
+use crate::records::rollback::access;
+use crate::records::secret_files::SecretFiles;
 use protocol::messages;
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde::de::DeserializeOwned;

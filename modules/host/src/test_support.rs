@@ -61,7 +61,7 @@ impl TestHost {
 
     /// Stores content and returns its digest.
     pub fn add_blob(&mut self, content: &[u8]) -> String {
-        let hash = crate::formats::digest::content_hash(content);
+        let hash = formats::digest::content_hash(content);
         self.stock
             .0
             .lock()
@@ -129,10 +129,7 @@ impl TestHost {
     }
 }
 
-/// An OpenPGP public key, generated for tests.
-pub const ARMORED_KEY: &str = include_str!("formats/openpgp/key.asc");
-/// Its fingerprint.
-pub const FINGERPRINT: &str = include_str!("formats/openpgp/key.fingerprint");
+pub use formats::test_support::{ARMORED_KEY, FINGERPRINT};
 
 /// A deterministic pseudo-random number generator.
 pub struct SeededRandom(pub u64);

@@ -1,6 +1,6 @@
 //! The released messages between a controller and an agent, sent as [`frames`] over stdin and
 //! stdout. Fields are encoded by name, so either side may be newer. File content is referenced by
-//! its digest (`host::formats::digest::CONTENT_ALGORITHM`) and sent only on request.
+//! its digest (`formats::digest::CONTENT_ALGORITHM`) and sent only on request.
 //!
 //! The agent accepts [`ToAgent`] and [`Request`] from other programs. `engine` itself sends newer
 //! messages, which are built from the other types in this module.

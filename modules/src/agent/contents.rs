@@ -1,9 +1,9 @@
 //! File content for modules: requested by its digest, or bundled with an async job.
 
 use super::Event;
+use formats::digest::{self, ContentHasher};
 use host::BlobSource;
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
-use host::formats::digest::{self, ContentHasher};
 use host::processes::background;
 use protocol::change::Change;
 use protocol::listing::{Listing, ListingEntry, ListingEntryKind};

@@ -3,7 +3,7 @@
 
 use crate::Var;
 use crate::builder::InventoryBuilder;
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use language::diagnostic::Result;
 use language::yaml::Node;
 use machines::Cluster;

@@ -3,7 +3,7 @@
 use crate::builder::InventoryBuilder;
 use crate::sources::vars_dir_of;
 use crate::{Var, host_names};
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use language::commands::{last_lines, split_args};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;

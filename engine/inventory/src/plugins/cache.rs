@@ -3,7 +3,7 @@
 
 use super::Plugin;
 use crate::options::Options;
-use host::formats::digest;
+use formats::digest;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};

@@ -5,7 +5,7 @@
 
 use super::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin};
 use crate::options::Options;
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use indexmap::IndexMap;
 use language::commands::split_args;
 use language::diagnostic::Result;

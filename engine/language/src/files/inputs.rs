@@ -4,7 +4,7 @@
 //! The state is process-wide because files are read from many places, such as the inventory,
 //! templates and lookups.
 
-use host::formats::digest;
+use formats::digest;
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! The name that identifies a project on hosts. It is the same in every clone and differs between
 //! repositories.
 
-use host::formats::ini;
+use formats::ini;
 use std::path::{Path, PathBuf};
 
 #[doc(hidden)]
@@ -46,7 +46,7 @@ impl Project {
                 .join("\n");
             let text = format!("{}\n{roots}", rustix::system::uname().nodename().to_string_lossy());
             let clone_id =
-                host::formats::digest::content_hash(text.as_bytes()).chars().take(16).collect();
+                formats::digest::content_hash(text.as_bytes()).chars().take(16).collect();
             return Project { name: by_directory, formerly: Vec::new(), clone: Some(clone_id) };
         }
         let name = join_names(&|location| {

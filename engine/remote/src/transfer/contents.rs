@@ -1,6 +1,6 @@
 //! A store of file content that agents can request by hash.
 
-use host::formats::digest::{self, ContentHasher};
+use formats::digest::{self, ContentHasher};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::file_cache::FileCache;

@@ -3,7 +3,7 @@
 use super::indent_lines;
 use crate::plan::text::format_hosts;
 use crate::similar_messages::normalize_for_grouping;
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Kind;
 use language::printable::truncated_value;

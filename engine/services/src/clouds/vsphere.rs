@@ -10,7 +10,7 @@ use crate::xml::XmlResponse;
 use crate::{Api, Failure, Result};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use host::formats::xml::tree::NodeId;
+use formats::xml::tree::NodeId;
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
 

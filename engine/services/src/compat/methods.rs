@@ -8,8 +8,8 @@ use crate::clouds::azure::Account;
 use crate::clouds::vsphere::{ManagedObject, RetrievedObject, Session};
 use crate::rest::Api;
 use crate::xml::XmlResponse;
+use formats::xml::tree::NodeId;
 use host::clients::http::Response;
-use host::formats::xml::tree::NodeId;
 use std::collections::HashMap;
 use std::path::PathBuf;
 

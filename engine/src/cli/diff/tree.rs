@@ -1,6 +1,6 @@
 //! A copy of a revision's files in a temporary directory.
 
-use host::formats::digest;
+use formats::digest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write};

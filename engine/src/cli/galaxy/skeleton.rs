@@ -1,7 +1,7 @@
 //! Custom skeletons for `init`: a directory that is copied, with its `*.j2` files rendered.
 
 use crate::cli::setup::config::Config;
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Source;
 use language::template::{Binding, Scope, Templates};

@@ -1,7 +1,7 @@
 //! Finds and parses `ansible.cfg`. Ignoring a file always produces a warning, because without its
 //! settings a run may select different hosts or none.
 
-use host::formats::ini;
+use formats::ini;
 use language::diagnostic::Diagnostic;
 use language::files::inputs;
 use language::files::trust::is_world_writable;

@@ -305,7 +305,7 @@ mod tests {
     #[test]
     fn engine_is_selected_by_context_name() {
         let mut harness = contract::test_support::ModuleHarness::new();
-        let id = host::formats::digest::hex("sha256", b"far").unwrap();
+        let id = formats::digest::hex("sha256", b"far").unwrap();
         harness.write(
             &format!("contexts/meta/{id}/meta.json"),
             r#"{"Name": "far", "Endpoints": {"docker": {"Host": "tcp://far:2376"}}}"#,

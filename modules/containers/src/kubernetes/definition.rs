@@ -142,7 +142,7 @@ pub(super) fn name_hash_suffix(kind: &str, name: &str, definition: &Json) -> Str
                 .extend(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}"))),
         }
     }
-    let hex = host::formats::digest::hex("sha256", ascii.as_bytes()).unwrap_or_default();
+    let hex = formats::digest::hex("sha256", ascii.as_bytes()).unwrap_or_default();
     let encode_hash_char =
         |c: char| "013ae".find(c).and_then(|at| "ghkmt".chars().nth(at)).unwrap_or(c);
     hex.chars().take(10).map(encode_hash_char).collect()

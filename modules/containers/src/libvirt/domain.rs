@@ -3,7 +3,7 @@
 use super::{ObjectKind, elements, info_field, is_autostart};
 use crate::arguments;
 use contract::module;
-use host::formats::xml::tree::{Name, NodeId, ParseOptions, Tree};
+use formats::xml::tree::{Name, NodeId, ParseOptions, Tree};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;

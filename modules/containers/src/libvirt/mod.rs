@@ -4,7 +4,7 @@ pub mod domain;
 pub mod network;
 pub mod pool;
 
-use host::formats::xml::tree::{NodeId, ParseOptions, Tree};
+use formats::xml::tree::{NodeId, ParseOptions, Tree};
 use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host, Output};

@@ -3,8 +3,8 @@
 use super::{DesiredState, ObjectKind, attribute, elements, gather_all_facts, info_field};
 use crate::arguments;
 use contract::module;
+use formats::xml::tree::{ParseOptions, Tree};
 use host::Host;
-use host::formats::xml::tree::{ParseOptions, Tree};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};

@@ -3,8 +3,8 @@
 use super::{DesiredState, ObjectKind, elements, gather_all_facts, info_field};
 use crate::arguments;
 use contract::module;
+use formats::xml::tree::Tree;
 use host::Host;
-use host::formats::xml::tree::Tree;
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};

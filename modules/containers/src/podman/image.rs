@@ -3,7 +3,7 @@
 use crate::arguments;
 use base64::Engine;
 use contract::module;
-use host::formats::digest::hex;
+use formats::digest::hex;
 use host::processes::command::split_words;
 use host::{Command, Host};
 use protocol::change::{Action, Change};

@@ -10,7 +10,7 @@ mod preconditions;
 mod users;
 
 use super::{Command, Host};
-pub use crate::formats::passwd::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
+pub use formats::passwd::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 pub use groups::{DesiredGroup, Group};
 pub use keys::{DesiredKeyPair, SshKeyInfo};
 pub use protocol::arguments::home_of;

@@ -322,7 +322,7 @@ fn url_origin(url: &str) -> String {
 
 /// Percent-decodes a part of a URL, replacing invalid UTF-8.
 fn percent_decode(path: &str) -> String {
-    crate::formats::percent::decode(path)
+    formats::percent::decode(path)
 }
 
 /// A function that sends a request, such as [`send_request`].

@@ -2,9 +2,9 @@
 //! those of `protocol::wire`.
 
 use crate::Host;
-use crate::ledger::journal::RunJournals;
-use crate::ledger::undo::{UndoRecording, capture};
-use crate::ledger::{
+use crate::records::ledger::journal::RunJournals;
+use crate::records::ledger::undo::{UndoRecording, capture};
+use crate::records::ledger::{
     ModuleRegistry, Query, RunLog, RunReport, TaskSecrets, TrackedTask, run_log, tracker,
 };
 use crate::traits::ModuleTraits;

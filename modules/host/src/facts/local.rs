@@ -2,7 +2,7 @@
 //! output is parsed.
 
 use super::super::{Command, Host};
-use crate::formats::ini;
+use formats::ini;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;

@@ -2,11 +2,11 @@
 
 use super::system::{self, io_failure};
 use super::{FileKind, Files, ReadCache, Stat};
-use crate::formats::digest;
 use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES};
 use crate::overlay::assumptions::Assumption;
 use crate::overlay::creators::HostObject;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
+use formats::digest;
 use protocol::outcome::ModuleError;
 use std::ffi::OsString;
 use std::io::{Read, Seek, SeekFrom};

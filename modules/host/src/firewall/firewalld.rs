@@ -6,7 +6,7 @@ use super::rules::{Filter, Network, Removal, Rule, Ruleset, Selector, Traffic};
 use super::zones::{Zone, parse_zones};
 use super::{Firewall, OpenPorts};
 use crate::Command;
-use crate::formats::shell::split_words;
+use formats::shell::split_words;
 use protocol::outcome::{Failure, ModuleError};
 
 /// Zones that Docker and libvirt create for the host's own containers and guests.

@@ -5,7 +5,7 @@ use super::rules::{
     ChainRule, Chains, Filter, Network, Removal, Rule, Ruleset, Selector, Traffic, Verdict,
 };
 use super::{Firewall, OpenPorts, has_program};
-use crate::formats::shell::split_words;
+use formats::shell::split_words;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 

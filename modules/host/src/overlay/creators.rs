@@ -1,8 +1,8 @@
 //! Planned actions whose effects are not fully known, and what each may create. Only those objects
 //! are unknown to later tasks.
 
+use super::path_serialization;
 use super::{FileLists, MatchStrength, PackageName, ProvidingPackage, files_of_archive};
-use crate::formats::path_serialization;
 use serde::{Deserialize, Serialize};
 use std::cell::OnceCell;
 use std::collections::BTreeSet;

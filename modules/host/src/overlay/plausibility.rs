@@ -7,7 +7,7 @@
 
 use super::Overlay;
 use super::creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects};
-use crate::formats::command_line::candidate_names;
+use formats::command_line::candidate_names;
 use std::path::Path;
 
 /// Programs and subcommands that commonly create files of any name.

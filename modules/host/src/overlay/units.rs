@@ -1,7 +1,8 @@
 //! Systemd units whose state a plan cannot know, because an earlier task may or may not change it.
 
 use super::Overlay;
-use crate::formats::command_line::{candidate_names, program_name};
+use formats::command_line::candidate_names;
+use formats::program_path::program_name;
 use protocol::change::Change;
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 

@@ -4,10 +4,10 @@
 use super::{
     PackageManager, PackageState, PackageStep, Packages, no_such_package, not_converged_error,
 };
-use crate::formats::xml::tree::{ParseOptions, Tree};
 use crate::packages::failure;
 use crate::system::settings::Setting;
 use crate::{Command, Host, Output};
+use formats::xml::tree::{ParseOptions, Tree};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::cmp::Ordering;

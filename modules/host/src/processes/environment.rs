@@ -1,11 +1,11 @@
 //! The context of a task's programs: environment variables, home directories, transferred scripts
 //! and the host's time zone.
 
-pub use crate::formats::calendar::{CivilTime, civil_from_days};
 use crate::overlay::creators::PossibleEffects;
 pub use crate::state_files::private_directory::PrivateDirectory;
 use crate::state_files::private_directory::write_private_executable;
 use crate::{Command, Host, Output};
+pub use formats::calendar::{CivilTime, civil_from_days};
 use protocol::arguments::PathExpansionContext;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
@@ -76,7 +76,7 @@ impl Host {
         };
         let (user, tail) = rest.split_once('/').map_or((rest, None), |(u, t)| (u, Some(t)));
         let passwd = || {
-            crate::formats::passwd::parse_passwd(
+            formats::passwd::parse_passwd(
                 &std::fs::read_to_string("/etc/passwd").unwrap_or_default(),
             )
         };

@@ -2,10 +2,10 @@
 //! run, and removed.
 
 use super::python::ModuleCall;
-use crate::formats::digest;
 use crate::overlay::creators::PossibleEffects;
 use crate::state_files::private_directory::{PrivateDirectory, write_private_executable};
 use crate::{Command, Host, Output};
+use formats::digest;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};

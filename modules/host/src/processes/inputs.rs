@@ -2,9 +2,10 @@
 //! command uses this to decide whether the apply will get the same output.
 
 use crate::Host;
-use crate::formats::command_line::{candidate_names, is_volatile, program_name};
 use crate::overlay::Overlay;
 use crate::overlay::creators::HostObject;
+use formats::command_line::{candidate_names, is_volatile};
+use formats::program_path::program_name;
 use protocol::outcome::ModuleError;
 use protocol::value::Map;
 use std::path::{Path, PathBuf};

@@ -3,9 +3,9 @@
 use crate::calls::new_terminal;
 use crate::command::{CommandContext, io_error_message, spawn};
 use crate::files::encoding;
-use crate::formats::python_regex::Pattern;
 use crate::overlay::creators::PossibleEffects;
 use crate::{Command, Host, Output};
+use formats::python_regex::Pattern;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use rustix::pty::{grantpt, ptsname, unlockpt};

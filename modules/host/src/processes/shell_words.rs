@@ -1,6 +1,6 @@
 //! Splits a command line into words as a POSIX shell does, without expanding anything.
 
-use crate::formats::shell::{self, Dialect, SplitError};
+use formats::shell::{self, Dialect, SplitError};
 
 /// Splits a line into words. Quotes and backslashes are honoured and removed, and nothing is
 /// expanded.

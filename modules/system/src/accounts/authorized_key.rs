@@ -1,13 +1,13 @@
 //! The `authorized_key` module: manages the SSH keys that can log in as a user.
 
 use contract::{arguments, module};
+use formats::authorized_keys::Key;
 use host::Host;
 use host::clients::http::without_credentials;
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
 use host::files::{Content, DesiredPath, Entry, Mode};
-use host::formats::authorized_keys::Key;
 use host::ledger::{FilePart, FilePartKind};
 use protocol::arguments::NullableString;
 use protocol::choices;

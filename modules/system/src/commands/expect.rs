@@ -2,7 +2,7 @@
 
 use crate::commands::command::{SkipConditions, run_and_report, skipped_outcome};
 use contract::{arguments, module};
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use host::processes::prompts::{InteractiveSettings, Prompt};
 use host::processes::shell_words;
 use host::{Command, Host};

@@ -2,7 +2,7 @@
 
 mod source;
 
-use host::formats::shell::single_quoted;
+use formats::shell::single_quoted;
 use host::processes::check_mode::{PlanInfluence, UNKNOWN_RESULT_KEY};
 use host::processes::external_program::ExternalModule;
 use host::processes::python::parse_cached_libraries;

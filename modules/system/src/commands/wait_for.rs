@@ -1,7 +1,7 @@
 //! The `wait_for` module: waits for a port, a file or a fixed time.
 
+use formats::python_regex::{Flags, Pattern};
 use host::Host;
-use host::formats::python_regex::{Flags, Pattern};
 use host::processes::wait::PollSettings;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;

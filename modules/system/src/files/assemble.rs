@@ -1,8 +1,8 @@
 //! The `assemble` module: builds one file from the fragments in a directory.
 
+use formats::python_regex::{Flags, Pattern};
 use host::Host;
 use host::files::{Content, DesiredPath, FileKind, Mode};
-use host::formats::python_regex::{Flags, Pattern};
 use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};

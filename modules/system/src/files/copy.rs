@@ -3,9 +3,9 @@
 
 mod tree;
 
+use formats::digest;
 use host::Host;
 use host::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode};
-use host::formats::digest;
 use protocol::arguments::{ArgumentType, FromValue};
 use protocol::byte_text;
 use protocol::change::Change;

@@ -1,10 +1,10 @@
 //! The `file` module: manages files, directories and links, and their attributes.
 
+use formats::calendar::days_from_civil;
 use host::Host;
 use host::files::edit::whole_file::normalise_path;
 use host::files::encoding;
 use host::files::{DesiredPath, Entry, FileKind, Mode, Stat, display_path};
-use host::formats::calendar::days_from_civil;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;

@@ -1,10 +1,10 @@
 //! The `find` module: searches directories by name, type, age, size, content and mode.
 
 use crate::files::stat::{Algorithm, add_owner_names, find_result_item};
+use formats::python_regex::{Flags, Pattern};
 use host::Host;
 use host::files::encoding;
 use host::files::{FileKind, Mode, Stat};
-use host::formats::python_regex::{Flags, Pattern};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use protocol::wildcard;

@@ -3,12 +3,12 @@
 use crate::files::edit::lineinfile::read_text;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use formats::digest;
 use host::Host;
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
 use host::files::{Content, DesiredPath, Entry};
-use host::formats::digest;
 use host::ledger::FilePart;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;

@@ -389,7 +389,7 @@ mod tests {
         let args = |digest: &str| json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.2", "checksum": format!("sha256:{digest}")});
         let mut harness = ModuleHarness::new();
         harness.install_program("tool", altered);
-        let digest = host::formats::digest::hex("sha256", genuine.as_bytes()).unwrap();
+        let digest = formats::digest::hex("sha256", genuine.as_bytes()).unwrap();
         harness.assert_converges(&MODULE, args(&digest));
         assert_eq!(harness.read("tool").as_deref(), Some(genuine));
         // The plan and the first apply download, the second apply does not.
@@ -454,7 +454,7 @@ mod tests {
     #[test]
     fn a_checksum_file_is_downloaded() {
         let script = "#!/bin/sh\n";
-        let digest = host::formats::digest::hex("sha256", script.as_bytes()).unwrap();
+        let digest = formats::digest::hex("sha256", script.as_bytes()).unwrap();
         let sums = format!("{}  other\n{digest}  tool\n", "0".repeat(64));
         let server = Server::start(&[
             ("/tool", "200 OK", script),

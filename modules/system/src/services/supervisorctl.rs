@@ -1,7 +1,7 @@
 //! The `supervisorctl` module: manages programs that supervisord runs.
 
 use contract::{arguments, module};
-use host::formats::ini;
+use formats::ini;
 use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};

@@ -1,10 +1,10 @@
 //! The `get_url` module: downloads a file to the host.
 
+use formats::calendar::civil_from_days;
+use formats::digest;
 use host::Host;
 use host::clients::http::{Request, Response, without_credentials};
 use host::files::{Content, DesiredPath, FileKind};
-use host::formats::calendar::civil_from_days;
-use host::formats::digest;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::os::unix::ffi::OsStrExt;

@@ -2,12 +2,12 @@
 
 use crate::web::get_url::{MAX_DOWNLOAD_TIME, file_name, http_date};
 use base64::Engine;
+use formats::digest;
 use host::Host;
 use host::clients::http;
 use host::clients::http::{RedirectPolicy, Request, Response, without_credentials};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, DesiredPath, FileKind};
-use host::formats::digest;
 use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -337,7 +337,7 @@ fn encode_urlencoded_form(body: &Value) -> Result<String, ModuleError> {
 /// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~`
 /// becomes `%XX`.
 fn form_encode(text: &str) -> String {
-    host::formats::percent::encode_form(text.as_bytes())
+    formats::percent::encode_form(text.as_bytes())
 }
 
 /// Encodes a dictionary as `multipart/form-data`, one part per key.

@@ -277,7 +277,7 @@ fn fetch_machines(
 /// hex digits of the SHA-1 of its ID to make it unique.
 fn default_host_name(machine: &Value, plain: bool) -> String {
     let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
-    let digest = host::formats::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
+    let digest = formats::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
     if plain { text("name") } else { format!("{}_{}", text("name"), &digest[..4]) }
 }
 

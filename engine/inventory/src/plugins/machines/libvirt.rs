@@ -6,7 +6,7 @@
 
 use crate::options::Options;
 use crate::plugins::{CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin};
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 use services::Failure;

@@ -3,7 +3,7 @@
 use super::string_at;
 use crate::options::Options;
 use crate::plugins::get_path;
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use language::diagnostic::Result;
 use protocol::value::{Map, Value};
 

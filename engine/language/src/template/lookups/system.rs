@@ -9,7 +9,7 @@ use crate::template::values::convert::to_data;
 use crate::template::values::errors::{self, from_diagnostic, template_error};
 use crate::template::values::frame::record_volatile_use;
 use crate::template::values::taint;
-use host::formats::command_line::{candidate_names, is_volatile};
+use formats::command_line::{candidate_names, is_volatile};
 use minijinja::{Error, Value as JinjaValue};
 use protocol::byte_text;
 use protocol::value::Value;

@@ -49,7 +49,7 @@ impl IniOptions {
         let (mut section_entries, mut defaults, mut has_section) =
             (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };
-        for line in host::formats::ini::lines(text) {
+        for line in formats::ini::lines(text) {
             let trimmed = line.text;
             if let Some(name) = line.section().filter(|_| !self.properties) {
                 section = name.to_owned();

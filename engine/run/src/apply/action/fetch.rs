@@ -11,7 +11,7 @@ use crate::vars::HostScope;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::read::ZlibDecoder;
-use host::formats::digest;
+use formats::digest;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
 use plan::event::{Changed, Status};

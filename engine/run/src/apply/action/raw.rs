@@ -8,7 +8,7 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
-use host::formats::shell::single_quoted;
+use formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Status};
 use protocol::arguments::FromValue;

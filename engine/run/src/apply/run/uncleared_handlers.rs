@@ -4,7 +4,7 @@
 use super::Run;
 use super::access::is_permission_denied;
 use super::progress::HostExit;
-use host::formats::shell::quoted;
+use formats::shell::quoted;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::event::Event;
 use protocol::messages::PendingHandler;

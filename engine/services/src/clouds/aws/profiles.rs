@@ -3,7 +3,7 @@
 //! Source: <https://docs.aws.amazon.com/sdkref/latest/guide/file-format.html>.
 
 use crate::Environment;
-use host::formats::ini;
+use formats::ini;
 use std::collections::HashMap;
 
 /// The merged contents of both files.

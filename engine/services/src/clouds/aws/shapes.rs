@@ -1,7 +1,7 @@
 //! Schemas for XML responses: the documented name and type of each element.
 
 use crate::xml::XmlResponse;
-use host::formats::xml::tree::NodeId;
+use formats::xml::tree::NodeId;
 use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;

@@ -29,7 +29,7 @@ fn sha256(bytes: &[u8]) -> String {
 
 /// Percent-encodes all but ASCII letters, digits and `-._~`.
 pub fn percent_encode(text: &str) -> String {
-    host::formats::percent::encode(text)
+    formats::percent::encode(text)
 }
 
 /// Signs a request with AWS Signature Version 4 at `unix_time`; without an access key it

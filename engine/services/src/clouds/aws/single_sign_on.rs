@@ -6,8 +6,8 @@ use super::{
     Credentials, Profiles, credentials::credentials_from_json, resolve_endpoint, signature,
 };
 use crate::{Environment, Failure, Result, retry};
+use formats::digest;
 use host::clients::http::Request;
-use host::formats::digest;
 use jiff::Timestamp;
 use serde_json::{Value as Json, json};
 use std::io::Write;

@@ -1,7 +1,7 @@
 //! Converts values in vSphere responses to the types declared in its API description.
 
 use crate::xml::XmlResponse;
-use host::formats::xml::tree::NodeId;
+use formats::xml::tree::NodeId;
 use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::LazyLock;

@@ -4,7 +4,7 @@ use crate::x509::asn1::decode::{
     BIT_STRING, DerReader, Element, INTEGER, OCTET_STRING, OID, SEQUENCE, bit_length, colon_hex,
     decode_unsigned_integer, encode_pem,
 };
-use host::formats::digest;
+use formats::digest;
 use protocol::value::Value;
 use sha3::Shake128;
 use sha3::Shake256;

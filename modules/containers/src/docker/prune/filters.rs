@@ -1,7 +1,7 @@
 //! The filters of `docker system prune --filter`: `until`, `label`, `label!`, `dangling` and `all`.
 
 use super::super::parse_duration_nanos;
-use host::formats::calendar::days_from_civil;
+use formats::calendar::days_from_civil;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;

@@ -4,7 +4,7 @@
 
 use super::Engine;
 use crate::Host;
-use crate::formats::digest;
+use formats::digest;
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};

@@ -358,7 +358,7 @@ fn decode_chunked(mut rest: &[u8]) -> Vec<u8> {
 
 /// Percent-encodes text for a URL's path segment or query value.
 pub fn url_encode(text: &str) -> String {
-    crate::formats::percent::encode(text)
+    formats::percent::encode(text)
 }
 
 /// Splits a container's multiplexed output into stdout and stderr.

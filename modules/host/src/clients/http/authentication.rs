@@ -1,7 +1,7 @@
 //! Responses to HTTP 401 challenges: Basic (RFC 7617) and Digest (RFC 7616) authentication.
 
-use crate::formats::digest;
 use base64::Engine;
+use formats::digest;
 use std::io::Read;
 
 /// Returns the `Authorization` value for Basic authentication.

@@ -1,8 +1,8 @@
 //! The desired content of a file, and how a change displays it.
 
 use crate::files::encoding;
-use crate::formats::digest;
 use crate::large_content::LargeContent;
+use formats::digest;
 use protocol::value::Value;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;

@@ -3,7 +3,7 @@
 
 use crate::files::content::stamp::FileStamp;
 use crate::files::system::open;
-use crate::formats::digest;
+use formats::digest;
 use std::collections::HashMap;
 use std::io::{self, Read};
 use std::path::Path;

@@ -2,8 +2,8 @@
 
 use crate::Host;
 use crate::files::{Content, DesiredPath, Entry, FileKind};
-use crate::formats::digest;
 use crate::large_content::LargeContent;
+use formats::digest;
 use protocol::change::{Action, Field};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;

@@ -5,8 +5,8 @@
 //! Otherwise, a temporary directory replaces it until the agent exits.
 
 use super::stamp::FileStamp;
-use crate::formats::digest;
 use crate::state_files::private_directory::PrivateDirectory;
+use formats::digest;
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
 use std::fs::{self, DirBuilder, File, Metadata};

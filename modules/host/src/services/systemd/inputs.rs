@@ -4,8 +4,8 @@
 use super::{MAX_WATCH_DEPTH, Scope, Unit, running_period};
 use crate::Host;
 use crate::files::FileKind;
-use crate::formats::digest::content_hash;
 use crate::notes::{read_note, write_note};
+use formats::digest::content_hash;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

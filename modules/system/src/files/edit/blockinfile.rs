@@ -1,10 +1,10 @@
 //! The `blockinfile` module: manages a block of lines between marker lines.
 
 use crate::files::edit::lineinfile::{EncodedText, create_parents, normalize_crlf, split_lines};
+use formats::python_regex::{Flags, Pattern};
 use host::Host;
 use host::files::Content;
 use host::files::edit::lines::{detect_line_ending, require_single_line, strip_line_ending};
-use host::formats::python_regex::{Flags, Pattern};
 use host::ledger::FilePart;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;

@@ -135,7 +135,7 @@ fn write_merged_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     let outcome = Outcome::new()
         .with("path", args.path.display().to_string())
         .with("counts", counts)
-        .with("checksum", host::formats::digest::hex("sha256", text.as_bytes()));
+        .with("checksum", formats::digest::hex("sha256", text.as_bytes()));
     host.with_path_info(&args.path, outcome)
 }
 

@@ -1,10 +1,10 @@
 //! The `lineinfile` module: ensures that a line is present in or absent from a text file.
 
+use formats::python_regex::{Flags, Pattern};
 use host::Host;
 use host::files::edit::lines::{detect_line_ending, strip_line_ending};
 use host::files::encoding;
 use host::files::{Content, FileKind};
-use host::formats::python_regex::{Flags, Pattern};
 use host::ledger::FilePart;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::borrow::Cow;

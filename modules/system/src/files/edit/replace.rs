@@ -1,10 +1,10 @@
 //! The `replace` module: replaces every match of a regular expression in a file.
 
 use crate::files::edit::lineinfile::read_text;
+use formats::python_regex::{Flags, Pattern};
 use host::Host;
 use host::files::Content;
 use host::files::encoding;
-use host::formats::python_regex::{Flags, Pattern};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
 

@@ -2,8 +2,8 @@
 //! the archive, which every run would otherwise have to download again.
 
 use super::{Args, source_label};
+use formats::digest::content_hash;
 use host::Host;
-use host::formats::digest::content_hash;
 use host::unstable::{read_note, write_note};
 use protocol::outcome::ModuleError;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Asks a program for its version, and compares it with the task's.
 
 use super::Args;
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use host::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;

@@ -1,9 +1,9 @@
 //! The `apt_key` module: manages the keys that apt trusts for all repositories.
 
 use contract::{arguments, module};
+use formats::openpgp::{Key, armor, normalise_key_id, parse_keyring};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, DesiredPath, Entry, Mode};
-use host::formats::openpgp::{Key, armor, normalise_key_id, parse_keyring};
 use host::{Command, Host};
 use protocol::byte_text;
 use protocol::choices;

@@ -1,10 +1,10 @@
 //! The `apt_repository` module: manages one-line apt sources.
 
 use contract::{arguments, module};
+use formats::openpgp;
 use host::Host;
 use host::files::edit::lines::{require_single_line, require_single_word};
 use host::files::{Content, DesiredPath, Entry, Mode};
-use host::formats::openpgp;
 use host::ledger::FilePart;
 use host::packages::{AptOptions, RetryPolicy};
 use protocol::choices;

@@ -1,11 +1,11 @@
 //! The `deb822_repository` module: manages apt sources in deb822 format.
 
 use contract::{arguments, module};
+use formats::openpgp;
 use host::Host;
 use host::clients::http::without_credentials;
 use host::files::edit::lines::require_single_line;
 use host::files::{Content, DesiredPath, Entry, Mode};
-use host::formats::openpgp;
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
 use std::path::{Path, PathBuf};

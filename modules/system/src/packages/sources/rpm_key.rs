@@ -1,7 +1,7 @@
 //! The `rpm_key` module: manages signing keys in the rpm database.
 
 use contract::{arguments, module};
-use host::formats::openpgp::{normalise_key_id, parse_keyring};
+use formats::openpgp::{normalise_key_id, parse_keyring};
 use host::processes::environment::PrivateDirectory;
 use host::system::settings::Setting;
 use host::{Command, Host};

@@ -1,8 +1,8 @@
 //! The `zypper_repository` module: manages SUSE and openSUSE repositories.
 
 use contract::{arguments, module};
+use formats::xml::tree::{NodeId, ParseOptions, Tree};
 use host::clients::http::without_credentials;
-use host::formats::xml::tree::{NodeId, ParseOptions, Tree};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;

@@ -5,7 +5,7 @@ use crate::template::filters::text::versions;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::list_of;
 use crate::template::values::errors::template_error;
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use minijinja::Error;
 use protocol::value::{Map, Value};
 

@@ -6,7 +6,7 @@ use crate::template::values::errors::template_error;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD, URL_SAFE};
 use data_encoding::HEXLOWER;
-use host::formats::percent;
+use formats::percent;
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -93,7 +93,7 @@ fn bytes_of(value: &Value) -> Vec<u8> {
 
 /// Returns the hex digest of the data, using the hash algorithm `name`.
 fn hex_digest(name: &str, data: &[u8]) -> Result<String, Error> {
-    host::formats::digest::hex(name, data)
+    formats::digest::hex(name, data)
         .ok_or_else(|| template_error(format!("unsupported hash type {name}")))
 }
 

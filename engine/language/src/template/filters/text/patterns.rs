@@ -5,7 +5,7 @@ use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::{containers, limits};
 use fancy_regex::Regex;
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
 use protocol::value::Value;

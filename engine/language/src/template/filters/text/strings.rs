@@ -234,7 +234,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Shell-quotes a string, as Python's `shlex.quote` does.
 pub(crate) fn shell_quote(text: &str) -> String {
-    if !host::formats::shell::needs_quotes(text) {
+    if !formats::shell::needs_quotes(text) {
         return text.to_owned();
     }
     format!("'{}'", text.replace('\'', "'\"'\"'"))

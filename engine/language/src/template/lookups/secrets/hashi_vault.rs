@@ -12,7 +12,7 @@ use crate::template::lookups::LookupRequest;
 use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use client::{VaultClient, auth_method};
-use host::formats::percent;
+use formats::percent;
 use minijinja::Error;
 use protocol::value::Value;
 use services::Failure;

@@ -5,7 +5,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::outcome::CENSORED;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::vars::{HostScope, UncertainNames};
-use host::formats::python_regex::{Flags, Pattern};
+use formats::python_regex::{Flags, Pattern};
 use inventory::merge;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;

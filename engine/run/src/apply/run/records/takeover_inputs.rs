@@ -86,9 +86,8 @@ fn changed_file<'a>(original: &'a RunInputs, local: &'a RunInputs) -> Option<&'a
         [original, local].map(|side| side.untracked_files.values().collect::<HashSet<&String>>());
     // The original may have read more files so far, because it has shown a plan.
     let is_on_disk = |path: &Path, expected: &str| {
-        std::fs::read(path).is_ok_and(|bytes| {
-            digest(host::formats::digest::content_hash(&bytes).as_bytes()) == expected
-        })
+        std::fs::read(path)
+            .is_ok_and(|bytes| digest(formats::digest::content_hash(&bytes).as_bytes()) == expected)
     };
     let missing = original
         .untracked_files

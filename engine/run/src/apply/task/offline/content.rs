@@ -95,7 +95,7 @@ fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
     }
     Ok(match std::str::from_utf8(&bytes) {
         Ok(text) if !text.contains('\0') => (Value::str(text), None),
-        _ => by_digest(host::formats::digest::content_hash(&bytes)),
+        _ => by_digest(formats::digest::content_hash(&bytes)),
     })
 }
 

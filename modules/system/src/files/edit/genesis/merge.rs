@@ -1,7 +1,7 @@
 //! Merges the nodes' genesis documents into one.
 
 use super::{Args, numbers};
-use host::formats::digest::content_hash;
+use formats::digest::content_hash;
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
 use std::collections::btree_map::Entry;

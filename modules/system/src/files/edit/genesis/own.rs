@@ -3,8 +3,8 @@
 
 use super::merge::{get_path, item_ids};
 use super::{Args, numbers, write_file};
+use formats::digest::content_hash;
 use host::Host;
-use host::formats::digest::content_hash;
 use protocol::outcome::{Failure, ModuleError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;

@@ -1,14 +1,14 @@
 //! The `xml` module: queries and edits XML files with XPath.
 
 use contract::{arguments, module};
+use formats::xml::edit::Editor;
+use formats::xml::evaluate::Item;
+use formats::xml::tree::{Name, ParseOptions, Tree};
+use formats::xml::xpath::Expression;
 use host::Host;
 use host::files::edit::lines::detect_line_ending;
 use host::files::encoding;
 use host::files::{Content, DesiredPath};
-use host::formats::xml::edit::Editor;
-use host::formats::xml::evaluate::Item;
-use host::formats::xml::tree::{Name, ParseOptions, Tree};
-use host::formats::xml::xpath::Expression;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -105,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })?;
     let xpath_text = args.xpath.as_deref().unwrap_or_default();
     let expression = args.xpath.as_deref().map(|text| {
-        host::formats::xml::xpath::parse(text).map_err(|reason| {
+        formats::xml::xpath::parse(text).map_err(|reason| {
             ModuleError::failed(format!("Syntax error in xpath expression: {text} ({reason})"))
         })
     });
@@ -337,7 +337,7 @@ fn build_children(
     args: &Args,
     values: &[Value],
     editor: &mut Editor<'_>,
-) -> Result<Vec<host::formats::xml::tree::NodeId>, String> {
+) -> Result<Vec<formats::xml::tree::NodeId>, String> {
     let build_child = |child: &Value| match args.input_type {
         Input::Yaml => editor.build_element(child),
         Input::Xml => editor.parse_element(&child.reveal().to_string()),

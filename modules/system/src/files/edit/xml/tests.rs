@@ -433,8 +433,8 @@ fn terminates_on_any_input() {
                 assert_eq!(again.to_xml(false), written, "{text:?}");
             }
         }
-        if let Ok(expression) = host::formats::xml::xpath::parse(&rng.text(&words, 10)) {
-            let _ = host::formats::xml::evaluate::evaluate(&tree, &[], &expression, tree.root());
+        if let Ok(expression) = formats::xml::xpath::parse(&rng.text(&words, 10)) {
+            let _ = formats::xml::evaluate::evaluate(&tree, &[], &expression, tree.root());
         }
     }
 }

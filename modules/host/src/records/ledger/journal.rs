@@ -1,0 +1,753 @@
+//! The run journal: records each step's result as it finishes, so that an interrupted run can be
+//! resumed.
+//!
+//! There is one append-only file of protocol frames per run and inventory host, under `runs` in the
+//! state directory. When the run succeeds, the file gets the suffix `.done`, because other hosts
+//! may not have recorded the success yet. It is deleted once they have, or when the project's next
+//! run starts on this host.
+
+mod encryption;
+
+pub use crate::state_files::journal_files::PendingJournalEntry;
+pub use encryption::load_or_create_key;
+
+use crate::command::io_error_message;
+use crate::records::ledger::{Declaration, storage, version1};
+use crate::state_files::journal_files::DONE_SUFFIX;
+use crate::state_files::store::LAST_ROLLBACK_FILE;
+use crate::state_files::{run_lock, store};
+use protocol::change::Action;
+use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
+use protocol::messages;
+use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity, Status};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::fs::{self, File, OpenOptions, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use crate::compat::ledger_journal::*;
+
+/// Larger responses are not journalled, so such a step runs again on resume.
+const MAX_RESPONSE_BYTES: usize = 4 << 20;
+/// Root's journal directory. Other users can list it, but cannot read the files.
+const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
+
+/// A journal entry.
+#[derive(Debug, Serialize, Deserialize)]
+enum JournalEntry {
+    /// A run starts or resumes. Includes the host's boot ID.
+    #[serde(rename = "Begun")]
+    RunStarted(RunIdentity, String),
+    /// A step is about to make a change.
+    #[serde(rename = "Began")]
+    StepStarted(String),
+    /// A step has finished.
+    #[serde(rename = "Done")]
+    StepFinished(Box<FinishedStep>),
+    /// A step failed, or its task did not accept its result as a success, and the run continued
+    /// anyway.
+    #[serde(rename = "Stands")]
+    FailureFinal(String),
+    /// The current fingerprints of paths that have changed since this run last recorded them.
+    #[serde(rename = "Left")]
+    PathFingerprints(Vec<(String, String)>),
+    /// The resumed run diverges from the interrupted one. Only these earlier steps remain valid.
+    #[serde(rename = "Only")]
+    RetainSteps(Vec<String>),
+    /// All preceding entries are recorded in the ledger.
+    Closed,
+}
+
+/// A finished step.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct FinishedStep {
+    id: String,
+    /// The response as a protocol frame, encrypted if it is secret.
+    #[serde(with = "messages::bytes")]
+    #[serde(rename = "answer")]
+    response_frame: Vec<u8>,
+    /// True if `answer` is encrypted.
+    #[serde(rename = "sealed")]
+    is_encrypted: bool,
+    failed: bool,
+    changed: bool,
+    /// True if the step ran a command, whose effects are unpredictable.
+    #[serde(rename = "ran")]
+    ran_command: bool,
+    resources: Vec<Resource>,
+    /// The step's ledger record, in journals of earlier releases.
+    #[serde(rename = "seen")]
+    legacy_record: Option<ExecutedTask>,
+    /// The step's ledger record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    declaration: Option<Declaration>,
+    /// The inventory host. Journals of earlier releases have it in `seen`.
+    #[serde(default)]
+    host: Option<String>,
+    /// True for the result of a probe, which the run may never have used. Reading a later entry
+    /// that is not a probe resets it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_unconfirmed: bool,
+    // The remaining fields are derived when a journal is read, and never stored in the file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "stands")]
+    is_failure_final: bool,
+    /// True if the step is recorded in the ledger.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "closed")]
+    is_in_ledger: bool,
+    /// True if the run was resumed after this step.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "resumed")]
+    precedes_resume: bool,
+    /// True if the resumed run has reached this step.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "met")]
+    is_reached: bool,
+}
+
+/// The result of a step that finished before its run was interrupted.
+pub struct JournalledResult {
+    /// The original response.
+    pub response: Response,
+    /// The step's ledger record.
+    pub seen: Option<ExecutedTask>,
+    /// True if one of the step's paths has changed since the run left it.
+    pub touched: bool,
+    /// The step's resources, other than paths, that no later step has changed.
+    pub open: Vec<Resource>,
+}
+
+/// The resources that a step affected, and its ledger record.
+pub type StepEffects = (Vec<Resource>, Option<ExecutedTask>);
+
+/// The journals of the run that this process serves.
+#[derive(Default, Serialize, Deserialize)]
+pub struct RunJournals {
+    journals: HashMap<PathBuf, Journal>,
+    /// The identity of the run.
+    pub claim: Option<RunIdentity>,
+    #[serde(skip)]
+    next_declaration: Option<Declaration>,
+    #[serde(skip)]
+    is_next_probe: bool,
+}
+
+/// One journal file.
+#[derive(Default, Serialize, Deserialize)]
+struct Journal {
+    /// The steps that finished before the run was interrupted.
+    finished_steps: Vec<FinishedStep>,
+    /// The IDs of the steps that were read.
+    #[serde(skip)]
+    ids: HashSet<String>,
+    /// The latest fingerprint of each path that a step affected.
+    path_fingerprints: BTreeMap<String, String>,
+    /// The run that last started or resumed this journal, and the host's boot ID at that time.
+    header: Option<(RunIdentity, String)>,
+    /// The steps that started a change and did not finish.
+    unfinished_steps: HashSet<String>,
+    /// The length in bytes of the complete entries.
+    length: u64,
+    /// Why the file cannot be read, if it exists but is damaged.
+    corruption_reason: Option<String>,
+    /// True if a rollback timer has rolled back changes since the run started.
+    was_rolled_back: bool,
+    /// True if another process of the same run had written to the file when it was read.
+    is_continued: bool,
+    #[serde(skip)]
+    writer: Option<File>,
+    /// True once this process has started writing to the file.
+    is_opened: bool,
+}
+
+/// Returns the first 16 hex digits of the SHA-256 of `name`, for use in file names.
+fn short_hash(name: &str) -> String {
+    Sha256::digest(name).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Returns the ids of a project's interrupted runs on this host, from this user's journals and
+/// root's.
+pub fn interrupted_runs(project: &str) -> Vec<String> {
+    let project_prefix = format!("{}.", short_hash(project));
+    let directories =
+        store::state_file_path("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
+    let names = directories
+        .filter_map(|directory| fs::read_dir(directory).ok())
+        .flatten()
+        .flatten()
+        .map(|entry| entry.file_name());
+    let run = |name: &str| {
+        Some(name.strip_prefix(&project_prefix)?.split_once('.')?.1.to_owned())
+            .filter(|run| !run.ends_with(DONE_SUFFIX) && !run.contains(store::DAMAGED_MARKER))
+    };
+    names.filter_map(|name| run(name.to_str()?)).collect()
+}
+
+/// Returns true if a rollback has run on this host since the journal `file` was created.
+fn was_rolled_back_since(file: &Path) -> bool {
+    let last_rollback = store::state_file_path(LAST_ROLLBACK_FILE)
+        .and_then(|last_rollback| fs::metadata(last_rollback).ok()?.modified().ok());
+    // If the file system has no creation times, assume a rollback. The extra checks only cost time.
+    let created_at = || fs::metadata(file).and_then(|file| file.created());
+    last_rollback.is_some_and(|last_rollback| {
+        file.exists() && created_at().map_or(true, |created_at| created_at <= last_rollback)
+    })
+}
+
+/// Returns a path's mode and owner with a file's size and mtime or a link's target; empty if it is
+/// missing.
+fn path_fingerprint(path: &str) -> String {
+    let Ok(stat) = fs::symlink_metadata(path) else { return String::new() };
+    let content = match () {
+        () if stat.is_file() => {
+            format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec())
+        }
+        () if stat.is_symlink() => {
+            fs::read_link(path).map(|to| to.display().to_string()).unwrap_or_default()
+        }
+        () => String::new(),
+    };
+    format!("{:o} {} {} {content}", stat.mode(), stat.uid(), stat.gid())
+}
+
+/// Returns the name that a journal file gets once its run has succeeded.
+fn done_path(file: &Path) -> PathBuf {
+    let mut name = file.as_os_str().to_owned();
+    name.push(DONE_SUFFIX);
+    name.into()
+}
+
+fn is_path(resource: &Resource) -> bool {
+    matches!(resource.kind.as_str(), "file" | "directory" | "link")
+}
+
+impl RunJournals {
+    /// Returns the path and the cached journal of a step's run and host; `None` without a home
+    /// directory.
+    fn journal_for(&mut self, step: &JournalStep) -> Option<(PathBuf, &mut Journal)> {
+        let name = format!("{}.{}.{}", short_hash(&step.project), short_hash(&step.host), step.run);
+        let file = store::state_file_path("runs")?.join(name);
+        let current_run = self.claim.as_ref().map(|claim| claim.run.as_str());
+        let log = self
+            .journals
+            .entry(file.clone())
+            .or_insert_with(|| Journal::read(&file).continue_if_written_by(current_run));
+        Some((file, log))
+    }
+
+    /// Reopens the files that were open when this value was serialised.
+    ///
+    /// # Errors
+    /// Fails if one of the files cannot be opened.
+    pub fn reopen(&mut self) -> io::Result<()> {
+        for (file, log) in self.journals.iter_mut().filter(|(_, log)| log.is_opened) {
+            log.writer = Some(
+                OpenOptions::new()
+                    .append(true)
+                    .open(file)
+                    .or_else(|_| OpenOptions::new().append(true).open(done_path(file)))?,
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the ledger entries that other agent processes of this same run wrote to the journal.
+    pub fn records_from_other_agents(&mut self, run: &Run) -> Vec<ExecutedTask> {
+        self.shared_declarations(run, false)
+            .iter()
+            .filter_map(version1::declaration_to_version1)
+            .collect()
+    }
+
+    /// Returns the run's declarations from the journals that other agents of this user have written
+    /// to: earlier ones that a reboot or `reset_connection` has ended and, if `has_siblings`, those
+    /// on another connection.
+    pub(super) fn shared_declarations(
+        &mut self,
+        run: &Run,
+        has_siblings: bool,
+    ) -> Vec<Declaration> {
+        let names = run
+            .hosts
+            .iter()
+            .map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host)))
+            .collect::<Vec<_>>();
+        let belongs_to_run = |name: &str| {
+            !name.contains(store::DAMAGED_MARKER)
+                && names.iter().any(|prefix| name.starts_with(prefix))
+        };
+        let mut declarations = Vec::new();
+        for entry in store::state_file_path("runs")
+            .and_then(|directory| fs::read_dir(directory).ok())
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            // Another agent may have recorded the end of this run already.
+            let file = entry.path().with_file_name(name.trim_end_matches(DONE_SUFFIX));
+            if !belongs_to_run(&name)
+                || !has_siblings && self.journals.get(&file).is_some_and(|log| !log.is_continued)
+            {
+                continue;
+            }
+            let log = Journal::read(&file).continue_if_written_by(Some(&run.id));
+            if log.is_continued {
+                declarations
+                    .extend(log.finished_steps.iter().filter_map(FinishedStep::declaration));
+                self.journals.entry(file).or_insert(log);
+            }
+        }
+        declarations
+    }
+
+    /// Returns why the journal of a step's run cannot be read, if it is damaged.
+    pub fn corruption_reason(&mut self, step: &JournalStep) -> Option<String> {
+        self.journal_for(step)?.1.corruption_reason.clone()
+    }
+
+    /// Returns a step's journalled result, if it finished before its run was interrupted.
+    pub fn journalled_result(&mut self, step: &JournalStep) -> Option<JournalledResult> {
+        self.journal_for(step)?.1.journalled_result(step)
+    }
+
+    /// Returns what a finished step has declared.
+    pub fn declaration(&mut self, step: &JournalStep) -> Option<Declaration> {
+        self.journal_for(step)?
+            .1
+            .finished_steps
+            .iter()
+            .find(|done| done.id == step.id)?
+            .declaration()
+    }
+
+    /// Sets the declaration that the next call of `write` stores with its step.
+    pub fn set_next_declaration(&mut self, declaration: Option<Declaration>) {
+        self.next_declaration = declaration;
+    }
+
+    /// Sets whether the next call of `write` stores the result of a probe: a read-only attempt at a
+    /// step that is sent before the earlier steps have finished.
+    pub fn mark_next_as_probe(&mut self, is_probe: bool) {
+        self.is_next_probe = is_probe;
+    }
+
+    /// Returns true if a step was only probed ahead of its turn, and the journal does not show that
+    /// the run reached it.
+    pub fn is_unconfirmed(&mut self, step: &JournalStep) -> bool {
+        self.journal_for(step).is_some_and(|(_, log)| {
+            log.finished_steps[log.first_unconfirmed()..].iter().any(|done| done.id == step.id)
+        })
+    }
+
+    /// Returns true if a step had started a change when its run was interrupted.
+    pub fn was_interrupted_mid_change(&mut self, step: &JournalStep) -> bool {
+        self.journal_for(step).is_some_and(|(_, log)| log.unfinished_steps.contains(&step.id))
+    }
+
+    /// Opens the journal and prepares the entry to write before a step's first change; `None` if
+    /// that fails.
+    pub fn prepare_start_entry(&mut self, step: &JournalStep) -> Option<PendingJournalEntry> {
+        let run_identity = self.claim.clone()?;
+        let (file, log) = self.journal_for(step)?;
+        // Write errors are reported when the step ends.
+        log.open(&file, run_identity).ok()?;
+        let line = messages::encode(&JournalEntry::StepStarted(step.id.clone())).ok()?;
+        Some(PendingJournalEntry { file: log.writer.as_ref()?.try_clone().ok()?, line })
+    }
+
+    /// Appends a step's result to the journal. `changed` is true if the step made changes before
+    /// the interruption. `diverges` is true if the resumed run diverges from the interrupted one
+    /// here.
+    ///
+    /// # Errors
+    /// Returns a message if the journal cannot be written.
+    pub fn write(
+        &mut self,
+        step: &JournalStep,
+        response: &Response,
+        effects: StepEffects,
+        changed: bool,
+        diverges: bool,
+    ) -> Result<(), String> {
+        let declaration = self.next_declaration.take();
+        let Some(run_identity) = self.claim.clone() else { return Ok(()) };
+        let Some(mut done) = FinishedStep::of(step, response, effects) else { return Ok(()) };
+        done.changed |= changed;
+        done.declaration = declaration;
+        done.is_unconfirmed = self.is_next_probe;
+        // Users without a home directory have no journal.
+        let Some((file, log)) = self.journal_for(step) else { return Ok(()) };
+        let written = log.open(&file, run_identity).and_then(|()| log.append_step(done, diverges));
+        written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
+    }
+
+    /// Appends a `FailureFinal` entry, which records that the run continued although this step
+    /// failed. A resumed run then reuses the step's result.
+    pub fn mark_failure_final(&mut self, step: &JournalStep) {
+        if let Some((_, log)) = self.journal_for(step) {
+            // If this write fails, the step just runs again on resume.
+            let _ = log.append(&[JournalEntry::FailureFinal(step.id.clone())], false);
+        }
+    }
+
+    /// Marks the journals as recorded in the ledger. If the run succeeded on every host
+    /// (`has_succeeded`), also renames them to `.done`.
+    pub fn close(&mut self, has_succeeded: bool) {
+        for (file, log) in &mut self.journals {
+            // If this write fails, the steps are entered in the ledger again.
+            if log.is_continued && log.writer.is_none() {
+                // An agent that ended earlier in this run wrote the file. Entries cannot follow a
+                // truncated one.
+                let is_intact =
+                    |out: &File| out.metadata().is_ok_and(|stat| stat.len() == log.length);
+                log.writer = OpenOptions::new().append(true).open(file).ok().filter(is_intact);
+            }
+            let _ = log.append(&[JournalEntry::Closed], !has_succeeded);
+            if has_succeeded {
+                // If the rename fails, the run looks resumable, but all of its steps are finished.
+                let _ = fs::rename(file, done_path(file));
+            }
+        }
+    }
+
+    /// Deletes the journals of a run, once every host has recorded its success.
+    pub fn delete_completed(&mut self) {
+        for (file, _) in self.journals.drain() {
+            // The next run removes any leftovers.
+            let _ = fs::remove_file(done_path(&file));
+        }
+    }
+}
+
+impl FinishedStep {
+    /// Builds the journal entry for a finished step; `None` if the response is too large or cannot
+    /// be encrypted.
+    fn of(
+        step: &JournalStep,
+        response: &Response,
+        (resources, seen): StepEffects,
+    ) -> Option<FinishedStep> {
+        let stored_response =
+            Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
+        let answer = messages::encode(&stored_response)
+            .ok()
+            .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
+        let is_encrypted = !step.key.is_empty();
+        Some(FinishedStep {
+            id: step.id.clone(),
+            response_frame: if is_encrypted {
+                encryption::encrypt(&step.key, answer)?
+            } else {
+                answer
+            },
+            is_encrypted,
+            failed: matches!(response.status, Status::Failed(_)),
+            changed: !response.changes.is_empty(),
+            ran_command: response.changes.iter().any(|change| change.action == Action::Run),
+            resources,
+            legacy_record: seen.map(ExecutedTask::without_unrecorded_data),
+            declaration: None,
+            host: Some(step.host.clone()),
+            is_unconfirmed: false,
+            is_failure_final: false,
+            is_in_ledger: false,
+            precedes_resume: false,
+            is_reached: false,
+        })
+    }
+
+    /// Returns the step's ledger record, converting it from the old format (`legacy_record`) if
+    /// necessary.
+    fn declaration(&self) -> Option<Declaration> {
+        let legacy = || self.legacy_record.clone().map(version1::declaration_from_version1);
+        let mut declaration = self.declaration.clone().or_else(legacy)?;
+        declaration.task.migrate_role();
+        Some(declaration)
+    }
+
+    /// Decodes the stored response, decrypting it with the step's key if it is secret.
+    fn response(&self, step: &JournalStep) -> Option<Response> {
+        let answer = if self.is_encrypted {
+            encryption::decrypt(&step.key, self.response_frame.clone())?
+        } else {
+            self.response_frame.clone()
+        };
+        messages::read_frame(&mut answer.as_slice()).ok().flatten()
+    }
+}
+
+impl Journal {
+    /// Reads a journal up to its last complete entry.
+    fn read(file: &Path) -> Journal {
+        let mut log =
+            Journal { was_rolled_back: was_rolled_back_since(file), ..Journal::default() };
+        let is_missing = |e: &io::Error| e.kind() == io::ErrorKind::NotFound;
+        let (bytes, read_error) = match fs::read(file)
+            .or_else(|e| if is_missing(&e) { fs::read(done_path(file)) } else { Err(e) })
+        {
+            Ok(bytes) => (bytes, None),
+            Err(e) if is_missing(&e) => return log,
+            Err(e) => (Vec::new(), Some(io_error_message(&e))),
+        };
+        let mut rest = bytes.as_slice();
+        let parse_error = loop {
+            match messages::read_frame(&mut rest) {
+                Ok(Some(line)) => {
+                    log.length = (bytes.len() - rest.len()) as u64;
+                    log.apply_entry(line);
+                }
+                Ok(None) => break None,
+                // The interruption may have truncated the last entry.
+                Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => break None,
+                Err(e) => break Some(e.to_string()),
+            }
+        };
+        let has_header = log.header.is_some();
+        let why = read_error
+            .or(parse_error)
+            .or_else(|| (!has_header).then(|| "its header is invalid".into()));
+        log.corruption_reason = why.map(|why| format!("{} cannot be read: {why}", file.display()));
+        log
+    }
+
+    /// Marks all steps as reached if the journal was written by `run` itself, rather than by an
+    /// interrupted run.
+    fn continue_if_written_by(mut self, run: Option<&str>) -> Journal {
+        if run.is_some() && self.header.as_ref().map(|(identity, _)| identity.run.as_str()) == run {
+            self.finished_steps.iter_mut().for_each(|done| done.is_reached = true);
+            self.is_continued = true;
+        }
+        self
+    }
+
+    /// Returns the index from which all entries are unconfirmed probes.
+    fn first_unconfirmed(&self) -> usize {
+        self.finished_steps.iter().rposition(|done| !done.is_unconfirmed).map_or(0, |last| last + 1)
+    }
+
+    /// Confirms the probes before the step `id`, which has run in its turn. If that step was probed
+    /// too, the run has discarded that probe and all later ones.
+    fn confirm_probes(&mut self, id: &str) {
+        let first = self.first_unconfirmed();
+        if let Some(offset) = self.finished_steps[first..]
+            .iter()
+            .position(|done| done.id == id && !done.precedes_resume)
+        {
+            self.finished_steps.truncate(first + offset);
+        }
+        self.finished_steps[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
+    }
+
+    /// Applies one journal entry to the state in memory.
+    fn apply_entry(&mut self, entry: JournalEntry) {
+        match &entry {
+            JournalEntry::StepStarted(id) => self.confirm_probes(id),
+            JournalEntry::StepFinished(done) if !done.is_unconfirmed => {
+                self.confirm_probes(&done.id)
+            }
+            _ => {}
+        }
+        let finished_steps = self.finished_steps.iter_mut();
+        match entry {
+            JournalEntry::RunStarted(run_identity, boot) => {
+                finished_steps.for_each(|done| done.precedes_resume = true);
+                self.header = Some((run_identity, boot));
+            }
+            JournalEntry::StepStarted(id) => drop(self.unfinished_steps.insert(id)),
+            JournalEntry::StepFinished(done) => {
+                self.unfinished_steps.remove(&done.id);
+                if !self.ids.insert(done.id.clone()) {
+                    self.finished_steps.retain(|other| other.id != done.id);
+                }
+                self.finished_steps.push(*done);
+            }
+            JournalEntry::FailureFinal(id) => finished_steps
+                .filter(|done| done.id == id)
+                .for_each(|done| done.is_failure_final = true),
+            JournalEntry::PathFingerprints(paths) => self.path_fingerprints.extend(paths),
+            JournalEntry::RetainSteps(ids) => {
+                self.finished_steps.retain(|done| !done.precedes_resume || ids.contains(&done.id))
+            }
+            JournalEntry::Closed => finished_steps.for_each(|done| done.is_in_ledger = true),
+        }
+    }
+
+    /// Returns a step's journalled result with what may have changed since, and marks the step as
+    /// reached.
+    fn journalled_result(&mut self, step: &JournalStep) -> Option<JournalledResult> {
+        // A step may be requested more than once, because a response that arrived too early is
+        // discarded.
+        let index = self.finished_steps.iter().position(|done| done.id == step.id)?;
+        let (done, later) = (&self.finished_steps[index], &self.finished_steps[index + 1..]);
+        let response = done.response(step)?;
+        let has_changed = |path: &str| {
+            self.path_fingerprints
+                .get(path)
+                .is_some_and(|fingerprint| *fingerprint != path_fingerprint(path))
+        };
+        let touched =
+            done.resources.iter().any(|resource| is_path(resource) && has_changed(&resource.name));
+        // The effect of a later command on a resource is unknown, so such resources are not checked
+        // again. The exceptions are a reboot, which resets all transient state, and a timed
+        // rollback, which may have reverted anything.
+        let may_have_been_reset = self.was_rolled_back
+            || self.header.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot_id());
+        let is_last = |resource: &&Resource| {
+            !later
+                .iter()
+                .any(|done| done.resources.iter().any(|other| other.is_same_resource(resource)))
+        };
+        let resources_to_recheck =
+            done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
+        let resources_to_recheck = resources_to_recheck
+            .filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran_command))
+            .cloned()
+            .collect();
+        let earlier = Some(InterruptedStepState {
+            finished: true,
+            changed: done.changed,
+            stands: done.is_failure_final,
+        });
+        let finished = JournalledResult {
+            response: Response { earlier, ..response },
+            seen: done.legacy_record.clone(),
+            touched,
+            open: resources_to_recheck,
+        };
+        self.finished_steps[index].is_reached = true;
+        Some(finished)
+    }
+
+    /// Opens the journal for appending. Removes the journals of the project's other runs on this
+    /// host, which can then no longer be resumed.
+    fn open(&mut self, file: &Path, run_identity: RunIdentity) -> io::Result<()> {
+        if self.writer.is_some() {
+            return Ok(());
+        }
+        let directory = file.parent().unwrap_or(Path::new("/"));
+        store::create_directory(directory)?;
+        fs::set_permissions(directory, Permissions::from_mode(0o755))?;
+        if !self.is_continued {
+            self.record_interrupted_steps();
+        }
+        if self.length > 0 && !file.exists() {
+            fs::rename(done_path(file), file)?;
+        }
+        let file_name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+        let host_prefix = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
+        for entry in fs::read_dir(directory)?.flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name == file_name
+                || !name.starts_with(host_prefix)
+                || name.contains(store::DAMAGED_MARKER)
+            {
+                continue;
+            }
+            let mut log = Journal::read(&entry.path());
+            log.record_interrupted_steps();
+            match &log.corruption_reason {
+                Some(why) => store::rename_as_damaged(
+                    &entry.path(),
+                    &format!("the progress of an earlier run is unknown: {why}"),
+                )?,
+                None => fs::remove_file(entry.path())?,
+            }
+        }
+        let header = JournalEntry::RunStarted(run_identity, run_lock::boot_id());
+        if self.length == 0 {
+            // Create the file atomically, because an empty journal is treated as damaged.
+            let temporary_path = directory.join(format!(".new-{}", std::process::id()));
+            let mut out = OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(true)
+                .mode(0o600)
+                .open(&temporary_path)?;
+            out.write_all(&messages::encode(&header)?)?;
+            fs::rename(&temporary_path, file)?;
+            (self.writer, self.is_opened) =
+                (Some(OpenOptions::new().append(true).open(file)?), true);
+            return Ok(());
+        }
+        let out = OpenOptions::new().append(true).create(true).mode(0o600).open(file)?;
+        // Discard a truncated last entry.
+        out.set_len(self.length)?;
+        (self.writer, self.is_opened) = (Some(out), true);
+        self.append(&[header], false)
+    }
+
+    /// Enters the finished steps of an interrupted run in the ledger, unless they are already
+    /// there.
+    fn record_interrupted_steps(&mut self) {
+        let unrecorded: Vec<&FinishedStep> =
+            self.finished_steps.iter().filter(|done| !done.is_in_ledger).collect();
+        let declarations: Vec<Declaration> =
+            unrecorded.iter().filter_map(|done| done.declaration()).collect();
+        let host_of = |done: &&FinishedStep| {
+            done.host.clone().or_else(|| Some(done.legacy_record.as_ref()?.record.host.clone()))
+        };
+        let (Some((run_identity, _)), Some(host)) =
+            (&self.header, unrecorded.iter().find_map(host_of))
+        else {
+            return;
+        };
+        let count = |predicate: fn(&FinishedStep) -> bool| {
+            unrecorded.iter().filter(|done| predicate(done)).count()
+        };
+        let (ok, changed, failed) =
+            (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
+        let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];
+        let RunIdentity { run, project, by, since } = run_identity.clone();
+        // If the ledger is not writable, the new run reports that when it ends.
+        let run =
+            Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
+        let _ = storage::record_past_run(run, &declarations, &[]);
+        self.finished_steps.iter_mut().for_each(|done| done.is_in_ledger = true);
+    }
+
+    /// Appends a finished step and its paths' fingerprints. `diverges` first drops the old steps
+    /// that the resumed run has not reached.
+    fn append_step(&mut self, done: FinishedStep, diverges: bool) -> io::Result<()> {
+        let mut entries = Vec::new();
+        if diverges && self.finished_steps.iter().any(|done| !done.is_reached) {
+            self.finished_steps.retain(|done| done.is_reached);
+            entries.push(JournalEntry::RetainSteps(
+                self.finished_steps.iter().map(|done| done.id.clone()).collect(),
+            ));
+        }
+        let step_paths = done
+            .resources
+            .iter()
+            .filter(|resource| is_path(resource))
+            .map(|resource| resource.name.clone());
+        let may_change_more =
+            done.ran_command || done.resources.iter().any(|resource| resource.absent);
+        let earlier_paths = self.path_fingerprints.keys().filter(|_| may_change_more).cloned();
+        let fingerprints =
+            step_paths.chain(earlier_paths).map(|path| (path.clone(), path_fingerprint(&path)));
+        let changed_fingerprints: Vec<(String, String)> = fingerprints
+            .filter(|(path, fingerprint)| self.path_fingerprints.get(path) != Some(fingerprint))
+            .collect();
+        let sync = done.ran_command;
+        entries.push(JournalEntry::StepFinished(Box::new(done)));
+        if !changed_fingerprints.is_empty() {
+            self.path_fingerprints.extend(changed_fingerprints.iter().cloned());
+            entries.push(JournalEntry::PathFingerprints(changed_fingerprints));
+        }
+        self.append(&entries, sync)
+    }
+
+    /// Appends entries to the journal if it is open; `sync` syncs them to disk.
+    fn append(&mut self, entries: &[JournalEntry], sync: bool) -> io::Result<()> {
+        let Some(out) = &mut self.writer else { return Ok(()) };
+        let frames = entries.iter().map(messages::encode).collect::<io::Result<Vec<_>>>()?;
+        out.write_all(&frames.concat())?;
+        if sync { out.sync_data() } else { Ok(()) }
+    }
+}

@@ -1,0 +1,543 @@
+//! The data in `ledger.json`, format 2.
+
+use super::parts::FilePartKind;
+use indexmap::IndexMap;
+use protocol::ledger as version1;
+use protocol::model::kind::Kind;
+pub(super) use protocol::protection::is_path_kind;
+use protocol::unstable::private_keys;
+use protocol::value::Map;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
+
+pub(super) const VERSION: u32 = 2;
+
+/// The kind of the entry that represents an edit which cannot be located in its file, and therefore
+/// not undone.
+pub(super) const EDIT_KIND: &str = "edit";
+pub(super) const CRONTAB_KIND: &str = Kind::Crontab.name();
+
+/// Everything that one user's agent has recorded on a host.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Ledger {
+    pub(super) version: u32,
+    /// Oldest first.
+    #[serde(default)]
+    pub(super) runs: Vec<RecordedRun>,
+    #[serde(default)]
+    pub(super) deployments: Vec<Deployment>,
+    /// The content of a format 1 file, until it is migrated.
+    #[serde(default, rename = "tasks", skip_serializing_if = "Vec::is_empty")]
+    pub(super) version1_tasks: Vec<version1::Task>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct RecordedRun {
+    #[serde(flatten)]
+    pub(super) run: version1::Run,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) commit: Option<Commit>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_undo: bool,
+}
+
+/// The git commit that a run was started from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Commit {
+    /// The full object name.
+    pub id: String,
+    /// Whether the work tree had uncommitted changes. `None` if git could not be run.
+    pub dirty: Option<bool>,
+}
+
+/// What one project manages for one inventory host.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Deployment {
+    pub(super) project: String,
+    pub(super) host: String,
+    /// The `become` users of the project's tasks. Each user has a separate ledger.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) users: BTreeSet<String>,
+    /// The `become` users of earlier runs only. Their ledgers may still list resources to prune.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) former_users: BTreeSet<String>,
+    /// The names of tasks whose resources are on another host.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) delegated_tasks: BTreeSet<String>,
+    /// In the order in which they last ran.
+    pub(super) tasks: Vec<TaskRecord>,
+    #[serde(with = "indexmap::map::serde_seq")]
+    pub(super) resources: IndexMap<ResourceId, ResourceRecord>,
+}
+
+/// The key under which the ledger stores a resource. It does not depend on how a task spells the
+/// name, and reveals no secret in it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ResourceId {
+    /// A file, directory or link, by its absolute path with the links in its parent directories
+    /// resolved.
+    Path(String),
+    /// A part of a file or crontab. `key` is a digest, because the text that identifies the part
+    /// may be secret.
+    Part { container: Box<ResourceId>, kind: FilePartKind, key: String },
+    /// Any other resource. `key` is the digest of its name.
+    Named { kind: String, key: String },
+}
+
+/// The record of one resource.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct ResourceRecord {
+    pub(super) kind: String,
+    /// The name that the last task used, with secrets masked.
+    pub(super) name: String,
+    pub(super) origin: Origin,
+    /// True if the last task declared that the resource must not exist.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) absent: bool,
+    /// True if the content is secret.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) secret: bool,
+    /// True if it holds text from a task with `diff: false`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) hides_diff: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) removal: RemovalPolicy,
+    /// The account that this path was created with. The path stays as long as the account does.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) account: Option<ResourceId>,
+    /// The content that the project wrote: of a file, a part, or a link's target.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) content: Option<RecordedContent>,
+    /// A file's size and modification time at the end of the last run that declared it.
+    #[serde(skip_serializing_if = "is_default")]
+    #[serde(rename = "mark")]
+    pub(super) file_stamp: Option<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) permissions: Option<Permissions>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) profile: Option<UserProfile>,
+    /// The components of the path that contain a secret. The file has digests in their place.
+    #[serde(skip)]
+    pub(super) secret_components: Option<String>,
+}
+
+/// The origin of a resource.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Origin {
+    /// The project created it. No other resource is ever pruned.
+    Created,
+    #[default]
+    Existing,
+    /// A line that the project wrote over an existing one.
+    Replaced,
+    /// A format 1 ledger does not prove who created it.
+    Unknown,
+}
+
+/// When prune may remove a file or link that the project created.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum RemovalPolicy {
+    /// Its module may create data that cannot be generated again, such as a private key.
+    #[default]
+    Never,
+    /// It was created to hold a managed line or block, and is removed once it is empty.
+    IfEmpty,
+    /// It is removed if it still has the recorded content.
+    IfUnchanged,
+}
+
+/// The recorded content of a file, a part of a file, or a link's target.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct RecordedContent {
+    /// `None` for files from a format 1 ledger, which has only `mark`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) digest: Option<String>,
+    /// The text of a part or the target of a link, unless it is secret.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) text: Option<String>,
+    /// The size and modification time that a file had with this content.
+    #[serde(skip_serializing_if = "is_default")]
+    #[serde(rename = "mark")]
+    pub(super) file_stamp: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Permissions {
+    pub(super) mode: u32,
+    pub(super) uid: u32,
+    pub(super) gid: u32,
+}
+
+/// The state of a user account. The password is left out, since users change their own.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct UserProfile {
+    /// The digest of the user ID, home, shell and comment.
+    pub(super) fields: String,
+    /// The digests of the supplementary groups' names.
+    pub(super) groups: BTreeSet<String>,
+}
+
+/// One task, or one item of its loop.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct TaskRecord {
+    pub(super) name: String,
+    /// Empty for a task of a play. `None` only until the record of an earlier release is migrated.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) role: Option<String>,
+    /// `file:line`.
+    pub(super) place: String,
+    pub(super) module: String,
+    /// The digest of the module and its arguments, without secrets.
+    #[serde(rename = "identity")]
+    pub(super) invocation_digest: String,
+    /// `None` if they are secret or too large.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) args: Option<serde_json::Value>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) environment: Vec<(String, String)>,
+    /// True if the task has `diff: false`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) hides_diff: bool,
+    /// The working directory of a task on the controller.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) directory: Option<PathBuf>,
+    /// A stable ID of the task; see `Request::declarer`.
+    #[serde(skip_serializing_if = "is_default")]
+    #[serde(rename = "declarer")]
+    pub(super) task_id: String,
+    /// The digest of the task's `path` or `dest`.
+    #[serde(skip_serializing_if = "is_default")]
+    #[serde(rename = "location")]
+    pub(super) path_digest: Option<String>,
+    /// The run that first declared it.
+    #[serde(rename = "since")]
+    pub(super) first_run: String,
+    /// The run in which it last changed something.
+    #[serde(rename = "set")]
+    pub(super) last_changing_run: String,
+    pub(super) status: TaskStatus,
+    /// The repository clone that the task was applied from; see `Run::clone`.
+    #[serde(skip_serializing_if = "is_default")]
+    #[serde(rename = "clone")]
+    pub(super) clone_id: Option<String>,
+    /// The play and name of each handler that it notifies.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) handlers: Vec<(String, String)>,
+    /// The digest of the items that its loop skipped.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) skipped_items: Option<String>,
+    pub(super) check: DriftCheck,
+    /// Digests of the differences that a replay already found at the end of the run.
+    #[serde(skip_serializing_if = "is_default")]
+    #[serde(rename = "accepted")]
+    pub(super) accepted_differences: BTreeSet<String>,
+    pub(super) claims: Vec<Claim>,
+    /// What a format 1 ledger listed for the task, until the task runs again.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) version1_resources: Option<Vec<version1::Resource>>,
+}
+
+/// Whether the project still declares a task. The strings are the ID of the first run that did not.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum TaskStatus {
+    #[default]
+    Declared,
+    /// The task still exists, but this run did not evaluate it.
+    Skipped(String),
+    /// This run no longer declared it.
+    Dropped(String),
+}
+
+/// How drift is detected for a task, beyond the recorded state of its paths and parts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum DriftCheck {
+    /// Comparing the recorded state is enough.
+    #[default]
+    StateOnly,
+    /// The task is also planned again.
+    Replay,
+    /// The task cannot be planned by itself.
+    Impossible,
+}
+
+/// A task's use of a resource.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Claim {
+    pub(super) id: ResourceId,
+    /// True if the task does not name the resource, as with a user's home or a package's
+    /// dependency. Modules report such a resource only when they change it, so the claim is kept
+    /// from one run to the next.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) incidental: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(rename = "aspects")]
+    pub(super) managed_properties: ManagedProperties,
+}
+
+/// The properties of a path that a task sets, beyond its existence.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct ManagedProperties {
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) content: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) mode: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) owner: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) group: bool,
+}
+
+/// Identifies a recorded task in reports.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TaskSummary {
+    /// The task's name.
+    pub name: String,
+    /// `file:line`.
+    pub place: String,
+    /// The module's short name.
+    pub module: String,
+    /// The digest of the module and its arguments.
+    #[serde(rename = "identity")]
+    pub invocation_digest: String,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// Returns a 128-bit digest in hex.
+pub(super) fn digest(text: impl AsRef<[u8]>) -> String {
+    blake3::hash(text.as_ref()).to_hex()[..32].to_owned()
+}
+
+impl Default for Ledger {
+    fn default() -> Ledger {
+        Ledger {
+            version: VERSION,
+            runs: Vec::new(),
+            deployments: Vec::new(),
+            version1_tasks: Vec::new(),
+        }
+    }
+}
+
+impl Ledger {
+    /// Returns the index of a deployment, which is added if it is missing.
+    pub(super) fn find_or_add_deployment(&mut self, project: &str, host: &str) -> usize {
+        self.deployments
+            .iter()
+            .position(|existing| existing.project == project && existing.host == host)
+            .unwrap_or_else(|| {
+                self.deployments.push(Deployment {
+                    project: project.to_owned(),
+                    host: host.to_owned(),
+                    ..Deployment::default()
+                });
+                self.deployments.len() - 1
+            })
+    }
+
+    pub(super) fn find_run(&self, id: &str) -> Option<&version1::Run> {
+        self.runs.iter().map(|recorded| &recorded.run).find(|run| run.id == id)
+    }
+}
+
+impl Commit {
+    /// Describes a commit by its object name and the state of the work tree.
+    pub fn new(id: String, dirty: Option<bool>) -> Commit {
+        Commit { id, dirty }
+    }
+}
+
+impl std::fmt::Display for Commit {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let short: String = self.id.chars().take(10).collect();
+        write!(f, "{short}{}", if self.dirty == Some(true) { " (dirty)" } else { "" })
+    }
+}
+
+impl Deployment {
+    /// Returns the tasks that are still in the playbook and were not skipped.
+    pub(super) fn declared_tasks(&self) -> impl DoubleEndedIterator<Item = &TaskRecord> + Clone {
+        self.tasks.iter().filter(|task| task.status == TaskStatus::Declared)
+    }
+
+    pub(super) fn declared_ids(&self) -> HashSet<&ResourceId> {
+        self.declared_tasks().flat_map(|task| &task.claims).map(|claim| &claim.id).collect()
+    }
+
+    /// Removes resources from the record, and the tasks that are left without any.
+    pub(super) fn forget(&mut self, ids: &HashSet<ResourceId>) {
+        self.tasks.retain_mut(|task| {
+            let had_claims = !task.claims.is_empty();
+            task.claims.retain(|claim| !ids.contains(&claim.id));
+            !had_claims || !task.claims.is_empty()
+        });
+        self.remove_unclaimed();
+    }
+
+    /// Removes the entries of resources that no task refers to, either directly or by a part of
+    /// them.
+    pub(super) fn remove_unclaimed(&mut self) {
+        let claimed: HashSet<&ResourceId> =
+            self.tasks.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
+        let containers: Vec<&ResourceId> = claimed.iter().filter_map(|id| id.container()).collect();
+        let needed: HashSet<&ResourceId> = claimed.iter().copied().chain(containers).collect();
+        self.resources.retain(|id, _| needed.contains(id));
+    }
+
+    /// Moves each path for which `new_path` returns a value. If two entries end up with the same
+    /// path, the earlier one is kept.
+    pub(super) fn move_paths(
+        &mut self,
+        mut new_path: impl FnMut(&str, &mut ResourceRecord) -> Option<String>,
+    ) {
+        let mut moves = std::collections::HashMap::new();
+        for (id, entry) in &mut self.resources {
+            if let ResourceId::Path(path) = id {
+                moves.extend(new_path(path, entry).map(|new| (path.clone(), new)));
+            }
+        }
+        if moves.is_empty() {
+            return;
+        }
+        let update = |id: &mut ResourceId| {
+            let id =
+                if let ResourceId::Part { container, .. } = id { &mut **container } else { id };
+            if let ResourceId::Path(path) = id
+                && let Some(new) = moves.get(path)
+            {
+                path.clone_from(new);
+            }
+        };
+        self.tasks
+            .iter_mut()
+            .flat_map(|task| &mut task.claims)
+            .for_each(|claim| update(&mut claim.id));
+        for (mut id, entry) in std::mem::take(&mut self.resources) {
+            update(&mut id);
+            self.resources.entry(id).or_insert(entry);
+        }
+    }
+}
+
+impl ResourceId {
+    pub(super) fn of_path(path: &Path) -> ResourceId {
+        ResourceId::Path(protocol::byte_text::decode_lossless(path.as_os_str().as_encoded_bytes()))
+    }
+
+    pub(super) fn named(kind: &str, name: &str) -> ResourceId {
+        ResourceId::Named { kind: kind.to_owned(), key: digest(name) }
+    }
+
+    pub(super) fn path(&self) -> Option<PathBuf> {
+        if let ResourceId::Path(path) = self { Some(to_path(path)) } else { None }
+    }
+
+    /// Returns the file or crontab that contains this part; `None` for any other resource.
+    pub(super) fn container(&self) -> Option<&ResourceId> {
+        if let ResourceId::Part { container, .. } = self { Some(container) } else { None }
+    }
+
+    /// Returns the kind of a resource that is neither a path nor a part.
+    pub(super) fn named_kind(&self) -> Option<Kind> {
+        if let ResourceId::Named { kind, .. } = self { Some(Kind::of(kind)) } else { None }
+    }
+
+    pub(super) fn is_path(&self) -> bool {
+        matches!(self, ResourceId::Path(_))
+    }
+
+    pub(super) fn is_named(&self) -> bool {
+        matches!(self, ResourceId::Named { .. })
+    }
+}
+
+/// Converts the text in a [`ResourceId::Path`] back to a path, which need not be UTF-8.
+pub(super) fn to_path(text: &str) -> PathBuf {
+    <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(
+        protocol::byte_text::to_raw_bytes(text),
+    )
+    .into()
+}
+
+impl ResourceRecord {
+    pub(super) fn kind(&self) -> Kind {
+        Kind::of(&self.kind)
+    }
+}
+
+impl RecordedContent {
+    pub(super) fn of_text(text: &str, is_secret: bool) -> RecordedContent {
+        RecordedContent {
+            digest: Some(digest(text)),
+            text: (!is_secret && !private_keys::is_in(text)).then(|| text.to_owned()),
+            file_stamp: None,
+        }
+    }
+
+    /// Returns true if `text` has the recorded digest.
+    pub(super) fn matches_text(&self, text: &str) -> bool {
+        self.digest.as_ref().is_some_and(|recorded| *recorded == digest(text))
+    }
+}
+
+impl TaskRecord {
+    pub(super) fn summary(&self) -> TaskSummary {
+        TaskSummary {
+            name: self.name.clone(),
+            place: self.place.clone(),
+            module: self.module.clone(),
+            invocation_digest: self.invocation_digest.clone(),
+        }
+    }
+
+    pub(super) fn arguments(&self) -> Option<Map> {
+        formats::exact_json::decode(self.args.as_ref()?).as_map().cloned()
+    }
+
+    /// Returns a string argument.
+    pub(super) fn argument(&self, name: &str) -> Option<&str> {
+        self.args.as_ref()?.get(name)?.as_str()
+    }
+
+    /// Returns the claims on the resources that the task names.
+    pub(super) fn primary_claims(&self) -> impl Iterator<Item = &Claim> {
+        self.claims.iter().filter(|claim| !claim.incidental)
+    }
+}
+
+impl std::ops::BitOrAssign for ManagedProperties {
+    fn bitor_assign(&mut self, other: ManagedProperties) {
+        self.content |= other.content;
+        self.mode |= other.mode;
+        self.owner |= other.owner;
+        self.group |= other.group;
+    }
+}
+
+impl ManagedProperties {
+    /// Returns true if a field of a change concerns the path's existence or one of these aspects.
+    pub(super) fn includes_field(self, field: &str) -> bool {
+        match field {
+            "state" => true,
+            "content" | "target" => self.content,
+            "mode" => self.mode,
+            "owner" => self.owner,
+            "group" => self.group,
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,646 @@
+//! Records what a live request changes. Nothing here fails a task, and nothing touches the disk
+//! before the first change.
+
+use super::messages::UndoRecording;
+use super::model::{CONTENT_FIELD, Fields, Record, Resource, ServiceManager, State, field, fields};
+use super::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
+use super::store::UndoLogWriter;
+use crate::accounts::parse_group;
+use crate::files::encoding;
+use crate::firewall::{Backend, OpenPorts};
+use crate::records::ledger::model::{is_path_kind, to_path};
+use crate::records::ledger::secret_names::TaskSecrets;
+use crate::records::ledger::storage;
+use crate::services::systemd::{Scope, full_unit_name};
+use crate::system::settings::Setting;
+use crate::traits::ModuleTraits;
+use crate::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::model::kind::{Kind, Mechanism};
+use protocol::model::resource::ResourceId;
+use protocol::outcome::ModuleError;
+use protocol::protection::removed_home;
+use protocol::value::Value;
+use protocol::wire::{Completion, Encoded};
+use std::path::{Path, PathBuf};
+
+/// A larger directory tree is not recorded when it is removed, or created by a program.
+const MAX_TREE_ENTRIES: usize = 10_000;
+/// The end of the first line of a private key in PEM, OpenSSH or OpenPGP format.
+const PRIVATE_KEY_MARKERS: [&str; 2] = ["PRIVATE KEY-----", "PRIVATE KEY BLOCK-----"];
+const PASSWORD_FILES: [&str; 4] = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-"];
+/// The files in which ufw keeps its state.
+const UFW_FILES: [&str; 8] = [
+    "/etc/default/ufw",
+    "/etc/ufw/ufw.conf",
+    "/etc/ufw/user.rules",
+    "/etc/ufw/user6.rules",
+    "/etc/ufw/before.rules",
+    "/etc/ufw/before6.rules",
+    "/etc/ufw/after.rules",
+    "/etc/ufw/after6.rules",
+];
+
+const UNSUPPORTED_REASON: &str = "undo does not support this kind of change";
+const OVER_LIMIT_REASON: &str = "the previous content exceeded the size limit of the undo data";
+const GENERATED_KEY_REASON: &str = "a generated key cannot be created again";
+const SECRET_REASON: &str =
+    "the previous content may be secret, and was not kept (see `undo_secrets`)";
+
+/// The recording of one request.
+struct Capture {
+    /// The encoded [`UndoRecording`], which is decoded at the first change.
+    recording: Encoded,
+    secrets: TaskSecrets,
+    /// True if the task's files come from the playbook, which can write them again.
+    owns_files: bool,
+    /// The manager of the units that the module works on; `None` for global units.
+    manager: Option<ServiceManager>,
+    /// The resources whose new state has yet to be recorded.
+    watched: Vec<Watched>,
+    /// The kind and name of a change that has been recorded in more detail.
+    detailed_change: Option<(String, String)>,
+    failure: Option<String>,
+    warnings: Vec<String>,
+}
+
+/// A resource whose old state is recorded, and whose new state is not yet.
+struct Watched {
+    resource: Resource,
+    options: ObserveOptions,
+    before: State,
+    /// True if a module has reported a change to it.
+    must_differ: bool,
+}
+
+/// Gives a hook access to the host and the store.
+struct Recorder<'a> {
+    host: &'a mut Host,
+    capture: &'a mut Capture,
+    writer: &'a mut UndoLogWriter,
+}
+
+/// Records the changes of a request until [`end_undo_recording`]. `recording` is the request's
+/// [`UndoRecording`].
+pub fn begin_undo_recording(
+    host: &mut Host,
+    recording: Encoded,
+    secrets: &TaskSecrets,
+    traits: &ModuleTraits,
+) {
+    host.memory.agent.set(Capture {
+        recording,
+        secrets: secrets.clone(),
+        owns_files: traits.owns_files,
+        manager: Some(ServiceManager::System),
+        watched: Vec::new(),
+        detailed_change: None,
+        failure: None,
+        warnings: Vec::new(),
+    });
+}
+
+/// Records the state in which a request has left its resources, and adds to its result what could
+/// not be recorded.
+pub fn end_undo_recording(host: &mut Host, completion: &mut Completion) {
+    if host.memory.agent.get::<Capture>().is_some_and(|capture| !capture.watched.is_empty()) {
+        // Switch back to live mode: a module that failed may have been run again as a plan, with a
+        // timeout.
+        host.begin_module_run(true, Vec::new());
+        host.after_path_change(0);
+    }
+    let Some(capture) = host.memory.agent.take::<Capture>() else { return };
+    completion.response.warnings.extend(capture.warnings);
+    completion.undo_failure = capture.failure;
+}
+
+impl Host {
+    /// Runs `work` if the current module run is live and recorded.
+    fn with_recorder(&mut self, work: &mut dyn FnMut(&mut Recorder<'_>)) {
+        if !self.live {
+            return;
+        }
+        // Taking it out also disables the hooks while `work` observes the host.
+        let Some(mut capture) = self.memory.agent.take::<Capture>() else { return };
+        if capture.failure.is_none() {
+            match self.take_writer(&capture.recording) {
+                Ok(Some(mut writer)) => {
+                    work(&mut Recorder { host: self, capture: &mut capture, writer: &mut writer });
+                    self.memory.agent.set(writer);
+                }
+                Ok(None) => capture.failure = Some("its user has no home directory".to_owned()),
+                Err(why) => capture.fail(why),
+            }
+        }
+        self.memory.agent.set(capture);
+    }
+
+    /// Takes the cached undo log writer if it belongs to this run, and otherwise opens the run's
+    /// log.
+    fn take_writer(&mut self, recording: &Encoded) -> Result<Option<UndoLogWriter>, String> {
+        let recording: UndoRecording = recording.decode()?;
+        match self.memory.agent.take::<UndoLogWriter>() {
+            Some(writer) if writer.recording == recording => Ok(Some(writer)),
+            _ => UndoLogWriter::open(recording),
+        }
+    }
+
+    /// Records the state of a resolved path before a change. `content` and `flags` are true if its
+    /// content or its `chattr` attributes may change; content includes everything below a
+    /// directory. Returns the index to pass to `after_path_change`.
+    pub(crate) fn before_path_change(
+        &mut self,
+        resolved: &Path,
+        content: bool,
+        flags: bool,
+    ) -> usize {
+        let first = self.memory.agent.get::<Capture>().map_or(0, |capture| capture.watched.len());
+        self.with_recorder(&mut |recorder| {
+            recorder.watch_path(resolved, ObserveOptions { content, flags })
+        });
+        first
+    }
+
+    /// Records the new state of the watched resources from index `first_index` on. Without this
+    /// call, that happens when the request ends.
+    pub(crate) fn after_path_change(&mut self, first_index: usize) {
+        self.with_recorder(&mut |recorder| {
+            let watched = &mut recorder.capture.watched;
+            let watched = watched.split_off(first_index.min(watched.len()));
+            watched.into_iter().for_each(|watched| recorder.record_new_state(watched));
+        });
+    }
+
+    /// Records a path that a module is about to change without `Files::converge`.
+    pub(crate) fn before_external_path_change(&mut self, change: &Change) {
+        if !is_path_kind(&change.kind) || change.action == Action::Run {
+            return;
+        }
+        self.with_recorder(&mut |recorder| {
+            let (path, first) = (Path::new(&change.name), recorder.capture.watched.len());
+            let Some(resolved) = recorder.resolve(path) else { return };
+            let content = change.action == Action::Delete || !resolved.is_dir();
+            recorder.watch_path(&resolved, ObserveOptions { content, flags: false });
+            if let Some(watched) = recorder.capture.watched.get_mut(first) {
+                // A new temporary file is reported under a name pattern, so that path never comes
+                // to exist.
+                watched.must_differ = change.action != Action::Create || watched.before.is_some();
+            }
+        });
+    }
+
+    /// Records a temporary path that has just been created.
+    pub(crate) fn record_temporary_path(&mut self, path: &Path) {
+        self.with_recorder(&mut |recorder| {
+            if let Some(resolved) = recorder.resolve(path) {
+                recorder.add_created(&resolved);
+            }
+        });
+    }
+
+    /// Records a change to anything but a path.
+    pub(crate) fn before_change(&mut self, change: &Change) {
+        // The controller lists commands, because only it evaluates `changed_when`.
+        if !is_path_kind(&change.kind) && !change.may_be_no_op() {
+            self.with_recorder(&mut |recorder| recorder.add_change(change));
+        }
+    }
+
+    /// Records a kernel parameter that is about to be set, even if no change reports that.
+    pub(crate) fn before_parameter_change(&mut self, name: &str) {
+        self.with_recorder(&mut |recorder| {
+            recorder.watch(Resource::Parameter(name.to_owned()), ObserveOptions::CONTENT);
+        });
+    }
+
+    /// Records the ports of a `port` change that is about to be recorded.
+    pub(crate) fn before_port_change(
+        &mut self,
+        change: &Change,
+        ports: &OpenPorts,
+        backend: Backend,
+        zone: Option<&str>,
+    ) {
+        self.with_recorder(&mut |recorder| {
+            recorder.capture.detailed_change = Some((change.kind.clone(), change.name.clone()));
+            // Tasks of the `ufw` module change the same files.
+            if backend == Backend::Ufw {
+                return recorder.watch_ufw();
+            }
+            for changed in &change.fields {
+                let (backend, zone) = (backend.name().to_owned(), zone.map(str::to_owned));
+                let port = Resource::Port { name: ports.to_string(), backend, zone };
+                recorder.add_flag(port, &changed.name, changed.before.truthy());
+            }
+        });
+    }
+
+    /// Lets `engine undo` revert a setting that is about to be turned on or off. The commands query
+    /// it by their exit code, turn it on, and turn it off.
+    pub fn before_flag_change(
+        &mut self,
+        setting: Setting<'_>,
+        was_on: bool,
+        query_on_off: [Command; 3],
+    ) {
+        let commands = query_on_off.map(|command| command.argv);
+        self.with_recorder(&mut |recorder| {
+            let (kind, name) = (setting.kind.to_owned(), setting.name.to_owned());
+            recorder.capture.detailed_change = Some((kind.clone(), name.clone()));
+            let field = setting.field.to_owned();
+            let flag = Resource::Flag { kind, name, field, commands: commands.clone() };
+            recorder.add_flag(flag, "on", was_on);
+        });
+    }
+
+    /// Sets the manager of the units whose changes follow.
+    pub(crate) fn set_unit_scope(&mut self, scope: Scope) {
+        if let Some(capture) = self.memory.agent.get_mut::<Capture>() {
+            capture.manager = match scope {
+                Scope::System => Some(ServiceManager::System),
+                Scope::User => Some(ServiceManager::User),
+                Scope::Global => None,
+            };
+        }
+    }
+}
+
+impl Capture {
+    fn fail(&mut self, why: String) {
+        self.warn(&why);
+        self.failure.get_or_insert(why);
+    }
+
+    fn warn(&mut self, why: &str) {
+        let warning = format!("`engine undo` cannot revert all of this change: {why}");
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+}
+
+fn path_resource(resolved: &Path) -> Resource {
+    Resource::Path(encoding::decode_lossless(resolved.as_os_str().as_encoded_bytes()))
+}
+
+fn has_private_key(content: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(content);
+    PRIVATE_KEY_MARKERS.iter().any(|marker| text.contains(marker))
+}
+
+/// Lists everything below a directory, without following links. Returns `None` if that is
+/// unreadable, or more than `MAX_TREE_ENTRIES` entries or `max_bytes` bytes.
+fn descendants(directory: &Path, max_bytes: u64) -> Option<Vec<PathBuf>> {
+    let (mut found, mut pending, mut bytes) = (Vec::new(), vec![directory.to_path_buf()], 0);
+    while let Some(directory) = pending.pop() {
+        for entry in std::fs::read_dir(directory).ok()? {
+            let entry = entry.ok()?;
+            let metadata = entry.metadata().ok()?;
+            if metadata.is_dir() {
+                pending.push(entry.path());
+            } else {
+                bytes += metadata.len();
+            }
+            found.push(entry.path());
+            if found.len() > MAX_TREE_ENTRIES || bytes > max_bytes {
+                return None;
+            }
+        }
+    }
+    Some(found)
+}
+
+impl Recorder<'_> {
+    fn append(&mut self, record: &Record) {
+        if let Err(why) = self.writer.append(record) {
+            self.capture.fail(why);
+        }
+    }
+
+    fn add_irreversible(&mut self, label: &str, reason: &str) {
+        let [label, reason] = [label, reason].map(|text| self.capture.secrets.mask(text));
+        self.append(&Record::Irreversible { label, reason });
+    }
+
+    fn add_error(&mut self, label: &str, error: &ModuleError) {
+        let reason = match error {
+            ModuleError::Failed(failure) => &failure.message,
+            ModuleError::Unknown(why) => why,
+        };
+        self.add_irreversible(label, &format!("its state was not recorded: {reason}"));
+    }
+
+    /// Returns false, and records the resource as irreversible, if its name or state would put one
+    /// of the task's secrets into the log.
+    fn check_no_secrets(&mut self, resource: &Resource, state: &State) -> bool {
+        let label = resource.label();
+        let secrets = &self.capture.secrets;
+        let is_secret = |text: &String| secrets.mask(text) != *text;
+        // Digests and numbers match a short secret only by chance.
+        let texts = state.iter().flatten().filter(|(name, _)| {
+            matches!(name.as_str(), "target" | "comment" | "home" | "source" | "options" | "value")
+        });
+        let is_public = !is_secret(&label) && !texts.map(|(_, text)| text).any(is_secret);
+        if !is_public {
+            self.add_irreversible(&label, "its name or value contains a secret");
+        }
+        is_public
+    }
+
+    fn resolve(&mut self, path: &Path) -> Option<PathBuf> {
+        let resolved = self.host.files().resolve_recording_links(path, false, &mut Vec::new());
+        resolved.inspect_err(|error| self.add_error(&path.display().to_string(), error)).ok()
+    }
+
+    /// Logs a change whose old and new states are both known already.
+    fn add_transition(&mut self, resource: Resource, before: State, after: State) {
+        if self.check_no_secrets(&resource, &after) {
+            let (is_secret, unsaved_reason) = (false, None);
+            let owned_resource = resource.clone();
+            self.append(&Record::Before {
+                resource: owned_resource,
+                state: before,
+                is_secret,
+                hides_diff: self.host.hides_diff(),
+                unsaved_reason,
+            });
+            self.append(&Record::After { resource, state: after });
+        }
+    }
+
+    /// Logs that the boolean attribute `name` is toggled.
+    fn add_flag(&mut self, resource: Resource, name: &str, was_on: bool) {
+        let state = |is_on: bool| Some(fields([(name, is_on.to_string())]));
+        self.add_transition(resource, state(was_on), state(!was_on));
+    }
+
+    fn add_restart(&mut self, resource: &Resource, is_reload: bool) {
+        if self.check_no_secrets(resource, &None) {
+            self.append(&Record::Restart { resource: resource.clone(), is_reload });
+        }
+    }
+
+    /// Records a path's state before a change, with everything below it if the content may change.
+    fn watch_path(&mut self, resolved: &Path, options: ObserveOptions) {
+        let resource = path_resource(resolved);
+        if options.content && resolved.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
+            let Some(descendant_paths) = descendants(resolved, self.writer.bytes_left()) else {
+                return self.add_irreversible(&resource.label(), OVER_LIMIT_REASON);
+            };
+            self.watch(resource, options);
+            descendant_paths
+                .iter()
+                .for_each(|path| self.watch(path_resource(path), ObserveOptions::CONTENT));
+        } else {
+            self.watch(resource, options);
+        }
+    }
+
+    /// Records a resource's current state and keeps its content.
+    fn watch(&mut self, resource: Resource, options: ObserveOptions) {
+        let Observation { state, content } = match observe(self.host, &resource, options) {
+            Ok(observation) => observation,
+            Err(error) => return self.add_error(&resource.label(), &error),
+        };
+        if !self.check_no_secrets(&resource, &state) {
+            return;
+        }
+        let hash = state.as_ref().and_then(|state| state.get(CONTENT_FIELD));
+        let is_secret = hash.is_some() && self.is_secret(&resource, content.as_deref());
+        let unsaved_reason = match (hash, content) {
+            (None, _) => None,
+            _ if is_secret && !self.writer.recording.limits.keeps_secrets => {
+                Some(SECRET_REASON.to_owned())
+            }
+            (Some(_), None) => Some(format!(
+                "the previous content was unreadable or larger than {} MiB",
+                MAX_FILE_BYTES >> 20
+            )),
+            (Some(_), Some(content)) if content.len() as u64 > self.writer.bytes_left() => {
+                Some(OVER_LIMIT_REASON.to_owned())
+            }
+            (Some(hash), Some(content)) => {
+                self.writer.save(hash, &content).err().inspect(|why| self.capture.warn(why))
+            }
+        };
+        // An undo must not keep or show the new content either.
+        let is_secret = is_secret || self.host.secret;
+        let before = state.clone();
+        self.append(&Record::Before {
+            resource: resource.clone(),
+            state,
+            is_secret,
+            hides_diff: self.host.hides_diff(),
+            unsaved_reason,
+        });
+        self.capture.watched.push(Watched { resource, options, before, must_differ: false });
+    }
+
+    /// Returns true if a resource's content may be secret. A user's content is the password hash.
+    fn is_secret(&mut self, resource: &Resource, content: Option<&[u8]>) -> bool {
+        match resource {
+            // An empty hash or `*` only means that there is no password.
+            Resource::User(_) => content.is_none_or(|hash| hash.len() > 1),
+            Resource::Iptables(_) => false,
+            _ if content.is_some_and(<[u8]>::is_empty) => false,
+            Resource::Path(path) => {
+                self.host.secret
+                    || PASSWORD_FILES.contains(&path.as_str())
+                    || self.host.holds_secret(&to_path(path))
+                    || content.is_some_and(has_private_key)
+            }
+            _ => {
+                self.host.secret
+                    || self.writer.has_secret_cron_entry
+                    || storage::has_secret_cron_entries()
+            }
+        }
+    }
+
+    /// Records the new state of a watched resource.
+    fn record_new_state(
+        &mut self,
+        Watched { resource, options: detail, before, must_differ }: Watched,
+    ) {
+        let label = resource.label();
+        let Observation { mut state, content } = match observe(self.host, &resource, detail) {
+            Ok(observation) => observation,
+            Err(error) => return self.add_error(&label, &error),
+        };
+        if must_differ && state == before {
+            self.add_irreversible(&label, "a program changed it before its state was recorded");
+        }
+        if !self.check_no_secrets(&resource, &state) {
+            return;
+        }
+        let mut is_new_directory = false;
+        match (&resource, &before, &mut state) {
+            (Resource::Path(_), None, Some(after)) => {
+                is_new_directory = field(after, "kind") == "directory";
+                let is_generated = !self.capture.owns_files && !self.writer.recording.is_undo;
+                if is_generated && content.is_some_and(|new| has_private_key(&new)) {
+                    // Without the record of its new state, an undo leaves it alone.
+                    return self.add_irreversible(&label, GENERATED_KEY_REASON);
+                }
+            }
+            (Resource::User(_), Some(before), Some(after)) if has_moved_home(before, after) => {
+                self.add_irreversible(&format!("the home of {label}"), "it was moved");
+                after.insert("home".into(), field(before, "home").to_owned());
+            }
+            _ => {}
+        }
+        self.append(&Record::After { resource: resource.clone(), state });
+        if let (Resource::Path(path), true) = (&resource, is_new_directory) {
+            // If the tree is too large, an undo finds the directory not empty and reports that.
+            let descendant_paths = descendants(&to_path(path), MAX_FILE_BYTES).unwrap_or_default();
+            descendant_paths.iter().for_each(|path| self.add_created(path));
+        }
+    }
+
+    /// Records a path that did not exist before this request.
+    fn add_created(&mut self, resolved: &Path) {
+        let resource = path_resource(resolved);
+        match observe(self.host, &resource, ObserveOptions::CONTENT) {
+            Ok(Observation { content: Some(content), .. }) if has_private_key(&content) => {
+                self.add_irreversible(&resource.label(), GENERATED_KEY_REASON);
+            }
+            Ok(observation) => self.add_transition(resource, None, observation.state),
+            Err(error) => self.add_error(&resource.label(), &error),
+        }
+    }
+
+    /// Records what an undo needs to revert a change, or logs the change as irreversible.
+    fn add_change(&mut self, change: &Change) {
+        let Change { kind, name, .. } = change;
+        if self
+            .capture
+            .detailed_change
+            .take()
+            .is_some_and(|detailed_change| (&detailed_change.0, &detailed_change.1) == (kind, name))
+        {
+            return;
+        }
+        let label = ResourceId::of_change(change).label();
+        match Kind::of(kind).mechanism() {
+            Mechanism::Systemd => match self.capture.manager {
+                Some(manager) => {
+                    self.add_service(Resource::Service(manager, full_unit_name(name)), change)
+                }
+                None => self.add_irreversible(&label, UNSUPPORTED_REASON),
+            },
+            // On macOS, this is the kind of launchd's services.
+            Mechanism::InitScript if cfg!(target_os = "linux") => {
+                self.add_service(
+                    Resource::Service(ServiceManager::InitScripts, name.clone()),
+                    change,
+                );
+            }
+            Mechanism::User => self.watch_user(change),
+            Mechanism::Group => self.watch_group(change),
+            Mechanism::Crontab => {
+                // Tasks may name the agent's user or leave it out.
+                let current_user =
+                    self.host.account_lookup().user_name(rustix::process::geteuid().as_raw());
+                let is_current_user = name.starts_with("uid ")
+                    || current_user.is_ok_and(|current_user| current_user == *name);
+                let user = (!is_current_user).then(|| name.clone());
+                self.watch(Resource::Crontab(user), ObserveOptions::CONTENT);
+                self.writer.has_secret_cron_entry |= self.host.secret;
+            }
+            // `before_parameter_change` records it.
+            Mechanism::Sysctl => {}
+            Mechanism::Mount => self.watch(Resource::Mount(name.clone()), ObserveOptions::CONTENT),
+            Mechanism::Package => {
+                match change.fields.iter().find(|field| field.name == "version") {
+                    Some(version) => {
+                        let state = |value: &Value| {
+                            (*value != Value::Null)
+                                .then(|| fields([("version", value.to_string())]))
+                        };
+                        let (before, after) = (state(&version.before), state(&version.after));
+                        self.add_transition(Resource::Package(name.clone()), before, after);
+                    }
+                    None => {
+                        self.add_irreversible(&format!("the mark of {label}"), UNSUPPORTED_REASON)
+                    }
+                }
+            }
+            Mechanism::Iptables => {
+                for program in ["iptables", "ip6tables"] {
+                    if program == "iptables" || self.host.has_program("ip6tables-save") {
+                        self.watch(Resource::Iptables(program.to_owned()), ObserveOptions::CONTENT);
+                    }
+                }
+            }
+            Mechanism::Ufw => self.watch_ufw(),
+            _ => self.add_irreversible(&label, UNSUPPORTED_REASON),
+        }
+    }
+
+    /// Logs a service's restarts, and changes to whether it is running, enabled or masked.
+    fn add_service(&mut self, service: Resource, change: &Change) {
+        for changed in &change.fields {
+            let was_running = matches!(
+                changed.before.as_str(),
+                Some("active" | "activating" | "reloading" | "running")
+            );
+            // If this counted as a start, repeating the undo would stop the service.
+            let is_recovery =
+                self.writer.recording.is_undo && changed.before.as_str() == Some("failed");
+            match (changed.name.as_str(), changed.after.as_str()) {
+                (name @ ("enabled" | "masked"), _) => {
+                    self.add_flag(service.clone(), name, changed.before.truthy());
+                }
+                ("state", Some("restarted")) if was_running => self.add_restart(&service, false),
+                ("state", Some("reloaded")) if was_running => self.add_restart(&service, true),
+                ("state", Some("started")) if is_recovery => self.add_restart(&service, false),
+                ("state", Some("stopped")) if !was_running => {}
+                ("state", _) => self.add_flag(service.clone(), "running", was_running),
+                _ => self.add_irreversible(&service.label(), UNSUPPORTED_REASON),
+            }
+        }
+    }
+
+    fn watch_ufw(&mut self) {
+        UFW_FILES.iter().for_each(|file| self.watch_path(Path::new(file), ObserveOptions::CONTENT));
+        self.add_restart(&Resource::Ufw, true);
+    }
+
+    /// Records a user's state before a change. For a creation or removal, this includes the user's
+    /// group, home directory and mailbox.
+    fn watch_user(&mut self, change: &Change) {
+        self.watch(Resource::User(change.name.clone()), ObserveOptions::CONTENT);
+        if change.action == Action::Update {
+            return;
+        }
+        // The account tools create and remove these along with the user.
+        self.watch(Resource::Group(change.name.clone()), ObserveOptions::CONTENT);
+        let new_home = change.fields.iter().find(|field| field.name == "home");
+        let home = removed_home(change).or_else(|| new_home?.after.as_str());
+        let mailbox = Path::new("/var/mail").join(&change.name);
+        for path in home.map(PathBuf::from).into_iter().chain(home.map(|_| mailbox)) {
+            let may_change = change.action == Action::Delete || path.symlink_metadata().is_err();
+            if may_change && let Some(resolved) = self.resolve(&path) {
+                self.watch_path(&resolved, ObserveOptions::CONTENT);
+            }
+        }
+    }
+
+    /// Records a group's state before a change and, for a removal, the state of its members.
+    fn watch_group(&mut self, change: &Change) {
+        self.watch(Resource::Group(change.name.clone()), ObserveOptions::CONTENT);
+        if change.action == Action::Delete {
+            // A group that is not in this file has no local members.
+            let groups = parse_group(&std::fs::read_to_string("/etc/group").unwrap_or_default());
+            let matching = groups.into_iter().filter(|group| group.name == change.name);
+            for member in matching.flat_map(|group| group.members) {
+                self.watch(Resource::User(member), ObserveOptions::CONTENT);
+            }
+        }
+    }
+}
+
+fn has_moved_home(before: &Fields, after: &Fields) -> bool {
+    let (old, new) = (Path::new(field(before, "home")), Path::new(field(after, "home")));
+    old != new && !old.exists() && new.exists()
+}

@@ -1,0 +1,197 @@
+//! What the controller and an agent exchange about undo data.
+
+use protocol::ledger::TaskOwner;
+use protocol::protection::Protection;
+use protocol::wire::Encoded;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// How much undo data each user keeps for a project on a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct UndoLimits {
+    /// The number of runs with changes. 0 turns undo data off.
+    pub runs: usize,
+    /// The total size.
+    pub bytes: u64,
+    /// If true, the previous content of secret files and password hashes is kept too.
+    pub keeps_secrets: bool,
+}
+
+impl Default for UndoLimits {
+    fn default() -> UndoLimits {
+        UndoLimits { runs: 10, bytes: 256 << 20, keeps_secrets: false }
+    }
+}
+
+/// The run under which an agent keeps the undo data of a request.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UndoRecording {
+    pub(super) owner: TaskOwner,
+    pub(super) run: String,
+    pub(super) started: u64,
+    pub(super) is_undo: bool,
+    pub(super) limits: UndoLimits,
+}
+
+impl UndoRecording {
+    /// Describes a run by its ID and its start in microseconds since 1970.
+    pub fn new(
+        owner: TaskOwner,
+        run: String,
+        started: u64,
+        is_undo: bool,
+        limits: UndoLimits,
+    ) -> UndoRecording {
+        UndoRecording { owner, run, started, is_undo, limits }
+    }
+
+    pub(in crate::records::ledger) fn is_undo(&self) -> bool {
+        self.is_undo
+    }
+}
+
+/// Encodes a recording for a request. Returns `None` if undo data is turned off.
+pub fn encode_undo_recording(recording: &UndoRecording) -> Option<Encoded> {
+    (recording.limits.runs > 0).then(|| Encoded::new(recording))
+}
+
+/// The description of a run in one user's store. This is the content of `run.json`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StoredRun {
+    pub(super) version: u32,
+    /// The run's ID.
+    pub id: String,
+    /// Its start in microseconds since 1970, by the controller's clock.
+    pub started: u64,
+    /// True if the run was an undo.
+    pub is_undo: bool,
+    /// True if the agent has recorded changes.
+    pub has_changes: bool,
+    /// True if those changes have been deleted to stay within the limits.
+    pub is_expired: bool,
+    /// How the run ended, followed by the runs that resumed it. A killed run has no entry.
+    pub ends: Vec<RunEnd>,
+}
+
+impl StoredRun {
+    /// Returns true if the run did anything that a user would want to undo. Changes hidden by
+    /// `changed_when: false` alone do not count.
+    pub fn is_significant(&self) -> bool {
+        let is_reported = self.ends.is_empty() || self.ends.iter().any(|end| end.has_reported);
+        self.has_changes && is_reported || self.ends.iter().any(|end| !end.irreversible.is_empty())
+    }
+
+    /// Returns true for an undo that was interrupted or has failed.
+    pub fn is_unfinished_undo(&self) -> bool {
+        self.is_undo && !self.ends.iter().any(|end| end.has_succeeded)
+    }
+}
+
+/// The end of a run on one host.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct RunEnd {
+    /// The run's own ID, which differs from that of a run that it has resumed.
+    pub run: String,
+    /// True if a task reported a change or a failure.
+    pub has_reported: bool,
+    /// True if no task failed and the run was not interrupted.
+    pub has_succeeded: bool,
+    /// The tasks whose effects no agent could record, each with the reason.
+    pub irreversible: Vec<(String, String)>,
+    /// The other tasks that ran commands, although they reported no change.
+    pub unreported: Vec<String>,
+    /// The users that its tasks became.
+    pub users: BTreeSet<String>,
+}
+
+/// What one user's agent has recorded about a project's runs on a host.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct UndoHistory {
+    /// The user.
+    pub user: String,
+    /// The runs in the store of undo data.
+    pub stored: Vec<StoredRun>,
+    /// The runs in the ledger.
+    pub recorded: Vec<LedgerRun>,
+    /// The users that the project's tasks became, according to the ledger.
+    pub users: BTreeSet<String>,
+    /// True if root has undo data too, which this user cannot read.
+    pub root_has_data: bool,
+}
+
+/// A run in the ledger.
+#[derive(Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LedgerRun {
+    /// Its ID.
+    pub id: String,
+    /// True if a task reported a change.
+    pub has_changed: bool,
+    /// True if it was an undo.
+    pub is_undo: bool,
+}
+
+/// One step of an undo. The steps must run in this order.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum UndoStep {
+    /// Stops and disables services, while their unit files still exist.
+    StopServices,
+    /// Removes new paths, mounts and crontabs.
+    RemovePaths,
+    /// Restores the groups and users that were changed or removed.
+    RestoreAccounts,
+    /// Restores the paths and mounts that were changed or removed.
+    RestorePaths,
+    /// Restores crontabs and kernel parameters.
+    RestoreSettings,
+    /// Returns packages to their previous versions.
+    RestorePackages,
+    /// Starts, enables and masks services. Restarts and reloads them if the value is true.
+    StartServices(bool),
+    /// Restores firewall rules. Reloads ufw if the value is true.
+    RestoreFirewall(bool),
+    /// Removes one of [`StepAnswer::new_users`].
+    RemoveUser(String),
+    /// Removes new groups.
+    RemoveGroups,
+    /// Removes new packages if the value is true, and otherwise lists them.
+    RemovePackages(bool),
+}
+
+/// A request to plan or perform one step of an undo.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct StepRequest {
+    pub(super) owner: TaskOwner,
+    pub(super) runs: Vec<String>,
+    pub(in crate::records::ledger) step: UndoStep,
+    pub(super) protection: Protection,
+}
+
+impl StepRequest {
+    /// Creates the request for reverting `runs`, which are IDs from the oldest to the newest.
+    pub fn new(
+        owner: TaskOwner,
+        runs: Vec<String>,
+        step: UndoStep,
+        protection: Protection,
+    ) -> StepRequest {
+        StepRequest { owner, runs, step, protection }
+    }
+}
+
+/// The result of an undo step: what it did not restore, and what it leaves to later steps.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StepAnswer {
+    /// The resources that are not restored, each with the reason.
+    pub unrestored: Vec<(String, String)>,
+    /// From `RestoreAccounts`: the users to remove.
+    pub new_users: Vec<String>,
+}

@@ -1,0 +1,230 @@
+//! Restores files, directories and links.
+
+use super::{Obstacle, RestoreResult, Restorer, require_fully_restored};
+use crate::files::private_text::{TextSource, is_owner_only};
+use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, display_path};
+use crate::records::ledger::model::to_path;
+use crate::records::ledger::storage;
+use crate::records::ledger::undo::history::{ResourceHistory, RestoreTarget};
+use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, Resource, State, field};
+use protocol::arguments::FromValue;
+use protocol::outcome::ModuleError;
+use protocol::value::Value;
+use std::path::{Path, PathBuf};
+
+/// The maximum number of entries to name when a directory is not empty.
+const MAX_NAMED_ENTRIES: usize = 3;
+
+impl<'a> Restorer<'a> {
+    /// Returns the paths and mounts, with each directory before its mount and its content.
+    fn paths_top_down(&self) -> Vec<(PathBuf, &'a Resource, &'a ResourceHistory)> {
+        let history = self.history;
+        let located =
+            history.resources.iter().filter_map(|(resource, path_history)| match resource {
+                Resource::Path(path) | Resource::Mount(path) => {
+                    Some((to_path(path), resource, path_history))
+                }
+                _ => None,
+            });
+        let mut all: Vec<_> = located.collect();
+        let is_mount = |resource: &Resource| matches!(resource, Resource::Mount(_));
+        all.sort_by(|a, b| (&a.0, is_mount(a.1)).cmp(&(&b.0, is_mount(b.1))));
+        all
+    }
+
+    pub(super) fn remove_paths(&mut self) -> Result<(), ModuleError> {
+        for (path, resource, history) in self.paths_top_down().into_iter().rev() {
+            let result = match resource {
+                Resource::Mount(_) => self.unmount(resource, history),
+                _ => self.remove_new_path(&path, resource, history),
+            };
+            self.report_result(&resource.label(), result)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn restore_paths(&mut self) -> Result<(), ModuleError> {
+        let mut all = self.paths_top_down();
+        // Mounting reads this file.
+        all.sort_by_key(|(path, ..)| path != Path::new("/etc/fstab"));
+        for (path, resource, history) in all {
+            let result = match resource {
+                Resource::Mount(_) => self.restore_setting(resource, history),
+                _ => self.restore_path(&path, resource, history),
+            };
+            self.report_result(&resource.label(), result)?;
+        }
+        Ok(())
+    }
+
+    /// Returns true if all parents of a path are directories. If one has become a link, the path
+    /// leads to something that the run did not change.
+    fn has_real_parent(&mut self, path: &Path) -> Result<bool, ModuleError> {
+        let Some(parent) = path.parent() else { return Ok(true) };
+        let (files, mut links) = (self.host.files(), Vec::new());
+        files.resolve_recording_links(parent, true, &mut links)?;
+        let is_directory =
+            files.stat_resolved(parent)?.is_some_and(|stat| stat.kind == FileKind::Directory);
+        Ok(links.is_empty() && is_directory)
+    }
+
+    /// Returns a path's current state and the state to restore. The path counts as missing if a
+    /// parent is no longer a real directory.
+    fn current_and_target_of_path(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> Result<(State, RestoreTarget), ModuleError> {
+        // This keeps the current content out of the undo's own undo data.
+        self.host.secret = history.is_secret;
+        if self.has_real_parent(path)? {
+            self.current_and_target(resource, history)
+        } else {
+            Ok((None, history.restore_target(&None)))
+        }
+    }
+
+    /// Removes a path that the reverted runs created, unless it has changed since.
+    fn remove_new_path(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> RestoreResult {
+        let planned_mount = self.host.planned_state("mount", &path.to_string_lossy());
+        if planned_mount == Some(Value::Null) && history.original_state().is_none() {
+            // A plan cannot see the directory under a mount. The apply checks it.
+            self.require_removable("directory", &display_path(path))?;
+            let absent = DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() };
+            return Ok(self.host.files().converge(path, &absent).map(drop)?);
+        }
+        match self.current_and_target_of_path(path, resource, history)? {
+            (Some(current), RestoreTarget { state: None, .. }) => {
+                self.require_restorable_private_key(resource)?;
+                self.remove(path, &current)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails for `KEY.pub` if `KEY` stays as the run has left it, since the two must match.
+    fn require_restorable_private_key(&self, resource: &Resource) -> RestoreResult {
+        let Resource::Path(path) = resource else { return Ok(()) };
+        let Some(key) = path.strip_suffix(".pub") else { return Ok(()) };
+        let key = Resource::Path(key.to_owned());
+        let is_unsaved = |path_history: &ResourceHistory| {
+            path_history.unsaved_reason.is_some() && path_history.original_state().is_some()
+        };
+        if self.history.resources.get(&key).is_some_and(is_unsaved)
+            || self.history.irreversible.iter().any(|(label, _)| *label == key.label())
+        {
+            return Err("it belongs to a private key that is not reverted".into());
+        }
+        Ok(())
+    }
+
+    /// Removes a file, a link or an empty directory.
+    fn remove(&mut self, path: &Path, current: &Fields) -> RestoreResult {
+        let kind = field(current, "kind");
+        if kind == "directory" {
+            let mut names = self.host.files().list(path)?.unwrap_or_default();
+            let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
+            names.truncate(MAX_NAMED_ENTRIES);
+            if !names.is_empty() {
+                return Err(Obstacle::Reason(format!(
+                    "it contains {}{ellipsis}",
+                    names.join(", ")
+                )));
+            }
+        }
+        self.require_removable(kind, &display_path(path))?;
+        self.make_writable(path, current)?;
+        let absent = DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() };
+        self.host.files().converge(path, &absent)?;
+        Ok(())
+    }
+
+    /// Clears the immutable and append-only attributes that a run has set.
+    fn make_writable(&mut self, path: &Path, current: &Fields) -> Result<(), ModuleError> {
+        if field(current, "flags").contains(['i', 'a']) {
+            let flags = ChattrFlags::from_value(&Value::str("-ia")).ok();
+            self.host.files().converge(path, &DesiredPath { flags, ..DesiredPath::default() })?;
+        }
+        Ok(())
+    }
+
+    fn restore_path(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> RestoreResult {
+        let (current, target) = self.current_and_target_of_path(path, resource, history)?;
+        let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
+            return require_fully_restored(&target);
+        };
+        // A command may have created it in a temporary directory, which a task then removed.
+        if matches!(resource, Resource::Path(recorded_path) if current.is_none() && self.history.is_in_new_directory(recorded_path))
+        {
+            return Ok(());
+        }
+        self.require_restorable_private_key(resource)?;
+        if !self.has_real_parent(path)? {
+            return Err("its parent directory is missing or has become a symlink".into());
+        }
+        let differs = |name: &str| {
+            current.as_ref().is_none_or(|current| current.get(name) != wanted.get(name))
+        };
+        let entry = match field(wanted, "kind") {
+            "file" if differs("kind") || differs(CONTENT_FIELD) => {
+                Some(Entry::File(Content::of(self.saved_content(wanted, history)?)))
+            }
+            "directory" => Some(Entry::Directory),
+            "link" => Some(Entry::Link(to_path(field(wanted, "target")))),
+            _ if differs("kind") => return Err("undo cannot create special files".into()),
+            _ => None,
+        };
+        if let Some(current) = &current {
+            let has_directory = [current, wanted]
+                .iter()
+                .any(|state_fields| field(state_fields, "kind") == "directory");
+            if differs("kind") && has_directory {
+                self.remove(path, current)?;
+            } else {
+                if differs("kind") {
+                    self.require_removable(field(current, "kind"), &display_path(path))?;
+                }
+                self.make_writable(path, current)?;
+            }
+        }
+        if history.is_secret && entry.is_some() && self.host.is_live() {
+            // The last apply may have recorded this file as not secret. Later plans would then show
+            // the restored secrets.
+            storage::mark_secret(path).map_err(ModuleError::failed)?;
+        }
+        let flags = wanted.get("flags").map(|letters| Value::from(format!("={letters}")));
+        let has_flags = |state: &Fields| !field(state, "flags").is_empty();
+        let desired = DesiredPath {
+            entry,
+            owner: wanted.get("uid").cloned(),
+            group: wanted.get("gid").cloned(),
+            mode: u32::from_str_radix(field(wanted, "mode"), 8).ok().map(Mode::Bits),
+            flags: flags
+                .filter(|_| has_flags(wanted) || current.as_ref().is_some_and(has_flags))
+                .and_then(|flags| ChattrFlags::from_value(&flags).ok()),
+            secret: history.is_secret,
+            // A file that cannot be replaced, such as a bind mount, was written in place.
+            in_place: Some(true),
+            ..DesiredPath::default()
+        };
+        if matches!(desired.mode, Some(Mode::Bits(mode)) if !is_owner_only(mode))
+            && !self.host.is_private_path(path)
+        {
+            // The restored text was not private, even if the current text is.
+            self.host.set_text_source(TextSource::Task, history.hides_diff);
+        }
+        self.host.files().converge(path, &desired)?;
+        require_fully_restored(&target)
+    }
+}

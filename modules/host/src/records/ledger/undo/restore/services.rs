@@ -1,0 +1,165 @@
+//! Restores the state of services, and restarts those that the runs have restarted.
+
+use super::{RestoreResult, Restorer, bool_field};
+use crate::Command;
+use crate::records::ledger::model::to_path;
+use crate::records::ledger::undo::history::ResourceHistory;
+use crate::records::ledger::undo::model::{Resource, ServiceManager};
+use crate::services::init_scripts::{DesiredService, InitSystem};
+use crate::services::systemd::{DesiredUnit, RunState, Scope};
+use protocol::change::{Action, Change};
+use protocol::outcome::ModuleError;
+
+fn scope_of(manager: ServiceManager) -> Option<Scope> {
+    match manager {
+        ServiceManager::System => Some(Scope::System),
+        ServiceManager::User => Some(Scope::User),
+        ServiceManager::InitScripts => None,
+    }
+}
+
+impl Restorer<'_> {
+    fn converge_service(
+        &mut self,
+        manager: ServiceManager,
+        name: &str,
+        desired: &DesiredUnit,
+    ) -> Result<(), ModuleError> {
+        match scope_of(manager) {
+            Some(scope) => self.host.units(scope).converge(name, desired).map(drop),
+            None => {
+                let init = InitSystem::detect();
+                let runlevels = (init == InitSystem::Openrc).then(|| "default".to_owned());
+                self.host.converge_service(&DesiredService {
+                    init,
+                    name: name.to_owned(),
+                    run: desired.run,
+                    enabled: desired.enabled,
+                    runlevels: runlevels.into_iter().collect(),
+                    pattern: None,
+                    arguments: Vec::new(),
+                    pause: None,
+                })
+            }
+        }
+    }
+
+    /// Stops or disables a service that the reverted runs started or enabled.
+    pub(super) fn stop_service(
+        &mut self,
+        resource: &Resource,
+        history: &ResourceHistory,
+    ) -> RestoreResult {
+        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        let wanted = history.flags_to_restore();
+        let desired = DesiredUnit {
+            run: (bool_field(&wanted, "running") == Some(false)).then_some(RunState::Stopped),
+            enabled: bool_field(&wanted, "enabled").filter(|enabled| !enabled),
+            ..DesiredUnit::default()
+        };
+        if desired.run.is_none() && desired.enabled.is_none() {
+            return Ok(());
+        }
+        if let Some(scope) = scope_of(*manager) {
+            let unit = self.host.units(scope).observe(name)?;
+            if !unit.exists() && !unit.is_stoppable() {
+                return Ok(());
+            }
+        }
+        Ok(self.converge_service(*manager, name, &desired)?)
+    }
+
+    /// Starts and enables services as they were before the reverted runs. If `restarts` is true,
+    /// also reloads systemd and repeats those runs' restarts, so that the restored configuration
+    /// takes effect.
+    pub(super) fn start_services(&mut self, restarts: bool) -> Result<(), ModuleError> {
+        let history = self.history;
+        if restarts {
+            let result = self.reload_systemd();
+            self.report_result("systemd unit files", result)?;
+        }
+        for (resource, service_history) in &history.resources {
+            let result = self.start_service(resource, service_history);
+            self.report_result(&resource.label(), result)?;
+        }
+        for (resource, is_reload) in history.restarts.iter().filter(|_| restarts) {
+            // A service that is started or stopped by this undo needs no restart.
+            let service_history = history.resources.get(resource);
+            if service_history.is_none_or(|service_history| {
+                !service_history.flags_to_restore().contains_key("running")
+            }) {
+                let result = self.restart_service(resource, *is_reload);
+                self.report_result(&resource.label(), result)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes systemd read the restored unit files. Plans do not list this.
+    fn reload_systemd(&mut self) -> RestoreResult {
+        let history = self.history;
+        for (directory, scope) in [("systemd/system", Scope::System), ("systemd/user", Scope::User)]
+        {
+            let is_unit_file = |resource: &Resource| {
+                matches!(resource, Resource::Path(path)
+                    if to_path(path).ancestors().any(|parent| parent.ends_with(directory)))
+            };
+            let is_own_manager = rustix::process::geteuid().is_root() == (scope == Scope::System);
+            if is_own_manager
+                && self.host.runs_systemd()
+                && history.resources.keys().any(is_unit_file)
+            {
+                let result =
+                    self.host.without_review(|host| host.units(scope).daemon_reload_if_needed());
+                // A user's manager runs only while that user is logged in.
+                if scope == Scope::System {
+                    result?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn start_service(&mut self, resource: &Resource, history: &ResourceHistory) -> RestoreResult {
+        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        let wanted = history.flags_to_restore();
+        let desired = DesiredUnit {
+            run: (bool_field(&wanted, "running") == Some(true)).then_some(RunState::Started),
+            enabled: bool_field(&wanted, "enabled").filter(|enabled| *enabled),
+            masked: bool_field(&wanted, "masked"),
+            ..DesiredUnit::default()
+        };
+        if desired.run.is_some() || desired.enabled.is_some() || desired.masked.is_some() {
+            self.converge_service(*manager, name, &desired)?;
+        }
+        Ok(())
+    }
+
+    fn restart_service(&mut self, resource: &Resource, is_reload: bool) -> RestoreResult {
+        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        if let Some(scope) = scope_of(*manager) {
+            let unit = self.host.units(scope).observe(name)?;
+            if !unit.exists() {
+                return Ok(());
+            }
+            // A failed service was probably broken by the run, but a stopped one was stopped on
+            // purpose.
+            if !unit.is_running() && !unit.has_failed() {
+                return Err("it is not running, so it is not restarted".into());
+            }
+            if unit.has_failed() && scope == Scope::System {
+                let change = Change::new(Action::Update, "unit", name.as_str());
+                self.host.record_change(change.field("state", "failed", "started"));
+                // Without the reset, its start limit may still apply.
+                let commands = ["reset-failed", "start"]
+                    .map(|verb| Command::new(["systemctl", verb, "--", name.as_str()]));
+                return Ok(self.host.run_unrecorded(&commands)?);
+            }
+            if unit.is_auto_restarted() && !is_reload {
+                return Ok(self.host.units(scope).restart_afresh(name, &mut unit.clone())?);
+            }
+        }
+        let run = Some(if is_reload { RunState::Reloaded } else { RunState::Restarted });
+        Ok(self.converge_service(*manager, name, &DesiredUnit { run, ..DesiredUnit::default() })?)
+    }
+}

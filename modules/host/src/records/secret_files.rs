@@ -1,0 +1,142 @@
+//! The files into which secrets were written. Their content is redacted wherever a later task shows
+//! or returns it.
+
+use crate::files::private_text::TextSource;
+use crate::{Host, normalize_path};
+use protocol::ledger::Resource;
+use protocol::value::{Map, Value};
+use std::collections::HashSet;
+use std::path::Path;
+
+/// A shorter line of output could occur in a file by chance.
+const MIN_LINE_BYTES: usize = 8;
+const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
+
+/// The files that contain secrets.
+#[derive(Default)]
+pub(crate) struct SecretFiles {
+    /// Their normalised paths, loaded from the ledger on first use.
+    pub(crate) paths: Option<HashSet<String>>,
+    /// True if the ledger could not be read, so that all files are treated as secret.
+    pub(crate) treats_all_as_secret: bool,
+    /// The resolved paths that tasks with `diff: false` have written. Loaded together with `paths`.
+    pub(crate) hidden_diffs: HashSet<String>,
+}
+
+impl SecretFiles {
+    fn is_empty(&self) -> bool {
+        self.paths.as_ref().is_none_or(HashSet::is_empty)
+    }
+
+    fn contains(&self, path: &Path) -> bool {
+        self.paths.as_ref().is_some_and(|paths| paths.contains(&normalize_path(path)))
+    }
+
+    fn insert(&mut self, path: &Path) {
+        self.paths.get_or_insert_default().insert(normalize_path(path));
+    }
+}
+
+impl Host {
+    fn load_secret_files(&mut self) {
+        if self.secret_files.paths.is_none() {
+            let ledger = crate::records::ledger::storage::read();
+            if let Err(why) = &ledger {
+                self.secret_files.treats_all_as_secret = true;
+                self.warn(format!("file contents are hidden because they may be secret: {why}"));
+            }
+            self.secret_files
+                .hidden_diffs
+                .extend(ledger.iter().flat_map(|ledger| ledger.files_with_hidden_diffs()));
+            self.secret_files.paths =
+                Some(ledger.map(|ledger| ledger.secret_files()).unwrap_or_default());
+        }
+    }
+
+    /// Returns true if a task with `diff: false` has written a file, in this run or a recorded one.
+    pub(crate) fn has_hidden_diff(&mut self, resolved: &Path) -> bool {
+        self.load_secret_files();
+        let paths = &self.secret_files.hidden_diffs;
+        !paths.is_empty() && paths.contains(&normalize_path(resolved))
+    }
+
+    /// Keeps what a task with `diff: false` writes out of the diffs of later tasks.
+    pub(crate) fn remember_hidden_diff(&mut self, resolved: &Path) {
+        if self.hides_diff() {
+            self.secret_files.hidden_diffs.insert(normalize_path(resolved));
+        }
+    }
+
+    /// Returns true if this run or a recorded one has written a secret into a file.
+    pub fn holds_secret(&mut self, path: &Path) -> bool {
+        self.load_secret_files();
+        if self.secret_files.treats_all_as_secret || self.secret_files.is_empty() {
+            return self.secret_files.treats_all_as_secret;
+        }
+        let resolved = self.files().resolve_symlinks(path).ok();
+        [path].into_iter().chain(resolved.as_deref()).any(|path| self.secret_files.contains(path))
+    }
+
+    /// Marks a file as holding a secret, so that its content is redacted from now on.
+    pub(crate) fn mark_as_secret(&mut self, path: &Path) {
+        self.holds_secret(path);
+        let resolved = self.files().resolve_symlinks(path).ok();
+        for path in [path].into_iter().chain(resolved.as_deref()) {
+            self.secret_files.insert(path);
+        }
+        let resource = Resource {
+            kind: "file".into(),
+            name: normalize_path(path),
+            absent: false,
+            made: false,
+            whole: false,
+            mark: None,
+            secret: true,
+        };
+        self.add_managed_resource(resource);
+    }
+
+    /// Treats what the current module run writes as secret, if it copies from a file that holds a
+    /// secret. The content of a file that only its owner can read is kept out of reports.
+    pub fn inherit_secrecy(&mut self, source: &Path) {
+        self.secret |= self.holds_secret(source);
+        if self.is_private_file(source) {
+            self.set_text_source(TextSource::PrivateFile, self.hides_diff());
+        }
+    }
+
+    /// Marks a command's output as secret if it repeats content of a secret file that the command
+    /// line names.
+    pub fn redact_output(&mut self, returns: &mut Map) {
+        let text = |name: &str| returns.get(name).map(Value::to_string).unwrap_or_default();
+        let (line, output) = (text("cmd"), text("stdout"));
+        if output.is_empty() {
+            return;
+        }
+        let words = line
+            .split(|c: char| c.is_whitespace() || "'\"<>|;&()[],=".contains(c))
+            .filter(|word| word.starts_with(['/', '~']));
+        for path in words.map(|word| self.expand_home(word)).collect::<Vec<_>>() {
+            let is_small_file = std::fs::metadata(&path)
+                .is_ok_and(|stat| stat.is_file() && stat.len() <= MAX_COMPARED_FILE_BYTES);
+            // A file that this process cannot read was not read by its command either.
+            let Some(content) = (is_small_file && self.holds_secret(&path))
+                .then(|| std::fs::read(&path).ok())
+                .flatten()
+            else {
+                continue;
+            };
+            let content = String::from_utf8_lossy(&content);
+            let is_repeated =
+                |line: &str| line.trim().len() >= MIN_LINE_BYTES && content.contains(line.trim());
+            if !content.trim().is_empty() && output.contains(content.trim())
+                || output.lines().any(is_repeated)
+            {
+                let outputs = returns
+                    .iter_mut()
+                    .filter(|(name, _)| matches!(name.as_str(), Some("stdout" | "stdout_lines")));
+                return outputs.for_each(|(_, value)| *value = std::mem::take(value).into_secret());
+            }
+        }
+    }
+}
