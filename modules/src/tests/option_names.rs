@@ -36,11 +36,17 @@ fn names_are_not_parsed_as_options() {
         Some("path")
     );
     assert_eq!(refused_argument("archive", json!({"path": "/a,-b"})), None);
+    for name in ["dev", "fstype"] {
+        let mut args = json!({"dev": "/dev/sdb", "fstype": "ext4"});
+        args[name] = "-f".into();
+        assert_eq!(refused_argument("filesystem", args).as_deref(), Some(name));
+    }
     assert_eq!(refused_argument("cron", json!({"name": "-- mine --", "job": "true"})), None);
     assert_eq!(refused_argument("lvol", json!({"vg": "a", "lv": "b", "size": "-10%"})), None);
 }
 
 /// Catches a guard that was dropped, and an argument that was renamed without updating its guard.
+/// It cannot read a private `Args`, so the test above covers those modules.
 #[test]
 fn list_is_complete() {
     macro_rules! row {
@@ -66,7 +72,6 @@ fn list_is_complete() {
         row!(system::packages::selections::dpkg_divert, &["holder"]),
         row!(system::packages::selections::dpkg_divert::debops, &["package"]),
         row!(system::packages::selections::dpkg_selections, &["name"]),
-        row!(system::storage::filesystem, &["dev", "fstype"]),
         row!(system::network::firewalld, &["zone", "service", "interface", "source"]),
         row!(system::packages::flatpak, &["name", "remote"]),
         row!(system::packages::flatpak::remote, &["name", "flatpakrepo_url"]),
