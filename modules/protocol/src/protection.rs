@@ -1,7 +1,7 @@
 //! Destructive changes, and the rules that protect resources from them.
 
 use crate::change::{Action, Change};
-use crate::model::kind::Kind;
+use crate::model::kind::{self, Kind};
 use crate::value::Value;
 use crate::wildcard::matches;
 use serde::{Deserialize, Serialize};
@@ -9,9 +9,9 @@ use std::path::{Component, Path};
 
 /// The attribute with the number of files in a directory that a plan removes. It is only
 /// information: the apply removes whatever the directory contains by then.
-pub const FILE_COUNT_FIELD: &str = "files";
+pub const FILE_COUNT_FIELD: &str = kind::FILE_COUNT_FIELD;
 /// Replaces [`FILE_COUNT_FIELD`] if not all files could be counted.
-pub const MIN_FILE_COUNT_FIELD: &str = "files (at least)";
+pub const MIN_FILE_COUNT_FIELD: &str = kind::MIN_FILE_COUNT_FIELD;
 
 /// The return value that marks a failure as a refusal to destroy a protected resource.
 pub const REFUSED_BY_RULE_KEY: &str = "refused_by_rule";

@@ -2,12 +2,13 @@
 
 mod table;
 
-use crate::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use crate::value::Value;
 pub use table::Kind;
 
 /// The field that any kind reports if its resource is removed and created again.
 pub const RECREATED_FIELD: &str = "recreated";
+pub(crate) const FILE_COUNT_FIELD: &str = "files";
+pub(crate) const MIN_FILE_COUNT_FIELD: &str = "files (at least)";
 
 /// What sort of thing a resource is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
