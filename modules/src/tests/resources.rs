@@ -41,8 +41,8 @@ fn only_these_modules_name_no_resource() {
     }
     assert_eq!(
         Vec::from_iter(unnamed).join(" "),
-        "binary docker_prune firewall foreign genesis mount mysql_replication openssl_csr_pipe \
-         openssl_privatekey_pipe systemd_unit tempfile uri x509_certificate_pipe"
+        "docker_prune foreign mysql_replication openssl_csr_pipe openssl_privatekey_pipe tempfile \
+         x509_certificate_pipe"
     );
 }
 

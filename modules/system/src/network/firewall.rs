@@ -47,6 +47,15 @@ module! {
         prune_argument = Some(("state", "absent")),
         removal_argument = Some(("state", "absent")),
     ],
+    resources: |task| {
+        let rules = task.parse::<Args>().map(|args| parse_ports(&args, &requested_sources(&args)));
+        let names = rules.iter().flatten().flatten().map(OpenPorts::to_string);
+        // The sources are often known only after apply.
+        task.computed(names.map(|name| ResourceId::new(Kind::Port, name)))
+            .described_by(&["state", "permanent", "zone", "backend"])
+            .or(task.resources(Kind::Port, "{ports}"))
+            .removed_if(task.is("state", &["absent", "closed", "disabled"]))
+    },
     doc: "Opens or closes ports in the host's active firewall (firewalld, ufw, nftables or \
           iptables), both immediately and for the next boot. If `sources` changes, the rules that \
           the task added for its former sources are removed. Rules of administrators and of other \

@@ -75,6 +75,9 @@ contract::module! {
         reads_controller_files,
         runs_partly_on_controller,
     ],
+    resources: |task| {
+        task.resources(Kind::File, "{path}").or(task.resources(Kind::File, "/usr/local/bin/{name}"))
+    },
     doc: "Installs a single program from a file or URL, extracting it from an archive if \
           necessary. The old program is replaced atomically, so running processes keep using the \
           old file. A symlink at `path` is replaced too, unless it leads to the wanted program. The \

@@ -71,6 +71,18 @@ module! {
     name: "systemd_unit", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
     traits: [owns_files, removal_argument = Some(("state", "absent"))],
+    resources: |task| {
+        let directory = match (task.text("path"), task.text("scope")) {
+            (Some(path), _) => path.trim_end_matches('/'),
+            (None, Some("user")) => "~/.config/systemd/user",
+            (None, Some("global")) => "/etc/systemd/user",
+            (None, _) => "/etc/systemd/system",
+        };
+        let unit = task.resources(Kind::Unit, "{name}").renamed(full_unit_name);
+        let file = task.resources(Kind::File, "{name}");
+        file.renamed(|name| format!("{directory}/{}", full_unit_name(name)))
+            .and(unit.updated().described_by(&["state", "enabled"]))
+    },
     doc: "Manages a whole systemd unit: its file, whether it is enabled and running, and that the \
           running unit matches the file and program on disk. systemd is reloaded if the file \
           changes. A running unit is restarted if its file, its program or a watched path has \

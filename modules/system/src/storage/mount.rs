@@ -56,6 +56,16 @@ module! {
     name: "mount", collection: "ansible.posix", aliases: [], effects: World,
     foresight: Declares,
     values: Lines,
+    resources: |task| {
+        let mount = task.resources(Kind::Mount, "{path}");
+        match task.text("state") {
+            Some("absent") => mount,
+            Some("present") => {
+                task.resources(Kind::File, "{fstab=/etc/fstab}").entry("mount", "{path}")
+            }
+            _ => mount.updated(),
+        }
+    },
     doc: "Mounts file systems and manages their fstab entries. Other lines in fstab are left \
           unchanged. Warns if a new mount hides files that are in its mount point.",
     examples: [
