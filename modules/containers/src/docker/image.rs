@@ -109,7 +109,11 @@ arguments! {
 
 module! {
     name: "docker_image", collection: "community.docker", aliases: [], effects: World,
-    resources: |task| crate::docker::named_images(task, "{name}"),
+    resources: |task| {
+        let copy = crate::docker::named_images(task, "{repository}");
+        crate::docker::named_images(task, "{name}")
+            .and(copy.only_if(!task.is("state", &["absent"])).described_by(&["name", "tag"]))
+    },
     doc: "Manages Docker images. An image can be pulled, built from a directory on the host, \
           loaded from an archive or required to exist locally. The module can also tag, push, \
           save and remove it.",
