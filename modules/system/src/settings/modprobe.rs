@@ -32,7 +32,12 @@ module! {
     name: "modprobe", collection: "community.general", aliases: [], effects: World,
     foresight: Declares,
     values: Lines,
-    resources: |task| task.resources(Kind::KernelModule, "{name}"),
+    resources: |task| {
+        let file = task.resources(Kind::File, "/etc/modules-load.d/{name}.conf").edited();
+        let is_persistent = task.is("persistent", &["present", "absent"]);
+        task.resources(Kind::KernelModule, "{name}")
+            .and(file.only_if(is_persistent).described_by(&["persistent"]))
+    },
     doc: "Loads or unloads a kernel module and, with `persistent`, configures it to load at boot.",
     examples: [r#"{"name": "8021q", "state": "present"}"#, r#"{"name": "dummy", "params": "numdummies=2", "persistent": "present"}"#],
 }
