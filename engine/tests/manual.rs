@@ -341,6 +341,7 @@ fn code_maps_name_existing_files() {
             let base_dirs = [
                 "",
                 "engine/src",
+                "engine/language/src",
                 "engine/run/src",
                 "engine/run/src/apply",
                 "modules",

@@ -8,6 +8,7 @@ use language::unstable::url_passwords;
 use language::vault::REDACTED;
 use protocol::change::Change;
 use protocol::model::format1::read_text;
+use protocol::model::kind::Kind;
 use protocol::value::Value;
 
 /// Converts `saved`, whose fingerprints use `key`. `current` is a new plan of the same input.
@@ -16,7 +17,7 @@ pub(crate) fn redact(mut saved: Plan, current: &Plan, key: &str) -> Plan {
     for task in saved.plays.iter_mut().flat_map(|play| &mut play.tasks) {
         for (host, row) in &mut task.hosts {
             for change in &mut row.changes {
-                if change.kind == "query" && change.fields.is_empty() {
+                if Kind::of(&change.kind) == Kind::Query && change.fields.is_empty() {
                     let rows =
                         current.host_results(host).filter(|(other, _)| other.place == task.place);
                     let mut candidates = rows.flat_map(|(_, row)| &row.changes);

@@ -417,7 +417,7 @@ impl Observer for ProgressDisplay {
             Event::PlayStarted { play, hosts, wave, .. } => {
                 self.begin_play(hosts);
                 lock(&self.state).is_pruning = false;
-                let hosts = if hosts.len() > 8 {
+                let hosts = if hosts.is_empty() || hosts.len() > 8 {
                     format!("{} hosts", hosts.len())
                 } else {
                     hosts.join(", ")

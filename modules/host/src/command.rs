@@ -7,6 +7,7 @@ pub mod systemd_scope;
 mod uninterruptible;
 
 use crate::calls;
+pub(crate) use crate::calls::io_error_message;
 use crate::state_files::run_lock;
 pub use formats::shell::{quoted, split_words};
 use protocol::outcome::{Failure, ModuleError};
@@ -508,15 +509,6 @@ fn is_in_path(command: &Command, context: &CommandContext<'_>, program: &str) ->
 fn feed_stdin(mut stdin: std::process::ChildStdin, bytes: Vec<u8>) {
     // A write error is harmless: a program may exit without reading its input.
     std::thread::spawn(move || drop(stdin.write_all(&bytes)));
-}
-
-/// Returns the message of an I/O error without the trailing `(os error N)`.
-pub(crate) fn io_error_message(error: &std::io::Error) -> String {
-    let text = error.to_string();
-    match text.rfind(" (os error ") {
-        Some(at) => text[..at].to_string(),
-        None => text,
-    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use crate::state_files::pending_handlers;
 use crate::{Host, normalize_path};
 use protocol::change::Change;
 use protocol::ledger::Resource;
+use protocol::model::kind::Kind;
 use protocol::wire::Notifier;
 use std::collections::HashMap;
 use std::hash::BuildHasher;
@@ -213,7 +214,7 @@ impl Host {
         if self.is_uncounted {
             return;
         }
-        if matches!(resource.kind.as_str(), "file" | "directory" | "link") {
+        if Kind::of(&resource.kind).is_path() {
             // Paths that differ only in redundant slashes are the same resource.
             resource.name = normalize_path(Path::new(&resource.name));
         }
@@ -286,7 +287,7 @@ impl Host {
         self.invalidate_traversal_cache(&change);
         self.clear_search_cache();
         // Files are backed up separately, before they are written.
-        if !matches!(change.kind.as_str(), "file" | "directory" | "link") {
+        if !Kind::of(&change.kind).is_path() {
             self.back_up_if_lockout_risk(&change);
         }
         if let Some(resource) = Resource::of(&change) {

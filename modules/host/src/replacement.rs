@@ -1,8 +1,8 @@
 //! Replaces the running agent with another executable, which takes over its state.
 
 use crate::Host;
+use crate::calls::io_error_message;
 use crate::calls::memory_file;
-use crate::command::io_error_message;
 use crate::records::rollback::access;
 use crate::records::secret_files::SecretFiles;
 use protocol::messages;

@@ -34,12 +34,15 @@ impl Destruction {
         fields: impl IntoIterator<Item = (&'a str, &'a Value, &'a Value)>,
     ) -> Option<Destruction> {
         let kind = Kind::of(kind);
-        let replaces = |(name, before, after): (&str, &Value, &Value)| {
-            kind.is_replaced_by(name, before, after)
+        let destruction = |(name, before, after): (&str, &Value, &Value)| {
+            if kind.is_removed_by(name, after) {
+                return Some(Destruction::Removal);
+            }
+            kind.is_replaced_by(name, before, after).then_some(Destruction::Replacement)
         };
         match action {
             Action::Delete => Some(Destruction::Removal),
-            Action::Update => fields.into_iter().any(replaces).then_some(Destruction::Replacement),
+            Action::Update => fields.into_iter().find_map(destruction),
             Action::Create | Action::Run => None,
         }
     }
@@ -176,6 +179,14 @@ mod tests {
                 "{pattern} against {kind} {name}"
             );
         }
+    }
+
+    #[test]
+    fn unmounting_is_a_removal() {
+        let mount =
+            |after| Change::new(Action::Update, "mount", "/x").field("state", "mounted", after);
+        assert_eq!(Destruction::of_change(&mount("unmounted")), Some(Destruction::Removal));
+        assert_eq!(Destruction::of_change(&mount("remounted")), None);
     }
 
     #[test]

@@ -4,12 +4,10 @@
 //! the verification of a plan does not depend on what the plan shows.
 
 use crate::change::{Change, DIRECTORY_CONTENTS_FIELD, Field};
+pub use crate::model::text::NOT_SHOWN;
 use crate::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use crate::value::Value;
 use crate::value::private_keys;
-
-/// The placeholder for withheld text.
-pub const NOT_SHOWN: &str = "(not shown)";
 
 /// Returns true for an attribute that `diff: false` leaves visible, because it describes what
 /// happens to a resource and not what the resource contains. Rules depend on some of these.

@@ -1,6 +1,7 @@
 //! Counts the files that a planned removal would delete, so that a reviewer sees its size.
 
 use protocol::change::{Action, Change, Field};
+use protocol::model::kind::Kind;
 use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD, removed_home};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) fn add_file_counts(changes: &mut [Change]) {
     let deadline = Instant::now() + COUNT_TIMEOUT;
     for change in changes.iter_mut().filter(|change| change.action == Action::Delete) {
-        let directory = (change.kind == "directory").then_some(change.name.as_str());
+        let directory = (Kind::of(&change.kind) == Kind::Directory).then_some(change.name.as_str());
         let Some(directory) = directory.or_else(|| removed_home(change)) else { continue };
         let (count, is_complete) = count_files(Path::new(directory), deadline);
         if count > 0 {

@@ -18,6 +18,7 @@ use host::unstable::{
 };
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Response, Status};
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use protocol::wire::{Completion, Mode, Operation, Permission, Request, released};
@@ -427,7 +428,7 @@ fn execute_request(
     // The command has run on the host as it is now, but the apply will run it after the planned
     // changes.
     let is_outdated = |change: &Change| {
-        change.kind == "command"
+        Kind::of(&change.kind) == Kind::Command
             && suspended_plan
                 .as_ref()
                 .is_some_and(|plan| host.may_output_differ(plan, &change.name, &args))

@@ -7,6 +7,7 @@ use host::overlay::Overlay;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::change::Action;
 use protocol::messages::{Response, Status};
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use protocol::wire::{Completion, Request};
 use std::sync::Arc;
@@ -118,7 +119,7 @@ fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bo
     }
     let creations = response.changes.iter_mut().filter(|change| change.action == Action::Create);
     for field in creations
-        .filter(|change| matches!(change.kind.as_str(), "file" | "directory" | "link"))
+        .filter(|change| Kind::of(&change.kind).is_path())
         .flat_map(|change| &mut change.fields)
     {
         match field.name.as_str() {

@@ -7,6 +7,7 @@ use super::outline::TaskLabel;
 use indexmap::IndexMap;
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
+use protocol::model::kind::Kind;
 use std::collections::HashMap;
 
 /// The maximum number of tasks listed as causes.
@@ -137,7 +138,7 @@ impl<'a> EarlierEffects<'a> {
         }
         for change in &row.changes {
             let sources = match change.action {
-                Action::Create if change.kind == "package" => &mut self.packages,
+                Action::Create if Kind::of(&change.kind) == Kind::Package => &mut self.packages,
                 Action::Run => &mut self.commands,
                 _ => continue,
             };

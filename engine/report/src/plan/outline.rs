@@ -11,6 +11,7 @@ use plan::unified_diff::unified;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
 use protocol::model::format1::{is_unknown, split_reason};
+use protocol::model::kind::Kind;
 use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
 use std::borrow::Cow;
@@ -470,7 +471,7 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
 /// own entries.
 fn is_package_version_change(change: &PlannedChange) -> bool {
     let version = || matches!(change.fields.as_slice(), [field] if field.name == "version");
-    change.kind == "package"
+    Kind::of(&change.kind) == Kind::Package
         && matches!(change.action, Action::Create | Action::Update)
         && version()
 }

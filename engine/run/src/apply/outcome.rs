@@ -15,6 +15,7 @@ use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind as ResourceKind;
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value, python_lines};
 use std::sync::Arc;
@@ -569,7 +570,9 @@ fn hide_change(change: &Change, hide: fn(Value) -> Value) -> Change {
     }
     // A command's name is its whole command line.
     let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);
-    if change.kind == "command" || change.action == Action::Run && !is_path {
+    if ResourceKind::of(&change.kind) == ResourceKind::Command
+        || change.action == Action::Run && !is_path
+    {
         change.name = REDACTED.into();
     }
     change

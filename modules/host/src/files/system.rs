@@ -3,7 +3,7 @@
 use super::syncing::{may_defer_sync, sync_later};
 use super::{ChattrFlags, FileKind, Stat};
 use crate::calls;
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use crate::state_files::leftovers;
 use crate::state_files::leftovers::TempFileRegistration;
 use protocol::outcome::{Failure, ModuleError};

@@ -3,7 +3,7 @@
 //! They are stored in `engine` under `$XDG_STATE_HOME`. If that is unset, root uses `/var/lib`
 //! (`/run` for state that ends at reboot) and other users use `~/.local/state`.
 
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use rustix::fs::FlockOperation;
 use serde::{Serialize, de::DeserializeOwned};
 use std::cell::RefCell;

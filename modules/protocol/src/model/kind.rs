@@ -81,6 +81,8 @@ struct Properties {
     class: Class,
     mechanism: Mechanism,
     replacement: Replacement,
+    /// The `state` in which the resource is gone, although plans show a change and not a removal.
+    removed_state: Option<&'static str>,
     fields: &'static [&'static str],
     /// Fields that only inform the reader of a plan.
     informational_fields: &'static [&'static str],
@@ -97,6 +99,7 @@ impl Properties {
             class: Class::State,
             mechanism: Mechanism::Module,
             replacement: Replacement::None,
+            removed_state: None,
             fields,
             informational_fields: &[],
             has_open_fields: false,
@@ -119,6 +122,10 @@ impl Properties {
 
     const fn replaced_by(self, replacement: Replacement) -> Properties {
         Properties { replacement, ..self }
+    }
+
+    const fn removed_in_state(self, state: &'static str) -> Properties {
+        Properties { removed_state: Some(state), ..self }
     }
 
     const fn counts_files(self) -> Properties {
@@ -180,6 +187,12 @@ impl Kind {
     /// Returns true if a saved plan is stale once this field's old value differs on the host.
     pub fn old_value_matters(self, field: &str) -> bool {
         !self.properties().informational_fields.contains(&field)
+    }
+
+    /// Returns true if this new value of a field means that the resource is removed.
+    pub fn is_removed_by(self, field: &str, after: &Value) -> bool {
+        let removed_state = self.properties().removed_state;
+        field == "state" && removed_state.is_some() && after.as_str() == removed_state
     }
 
     /// Returns true if this change of a field removes the resource and creates a new one.

@@ -1,9 +1,11 @@
 //! Text in which some parts are unknown or hidden.
 
 use crate::value::{SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER};
-use crate::withheld::NOT_SHOWN;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+
+/// The placeholder for withheld text.
+pub const NOT_SHOWN: &str = "(not shown)";
 
 /// Why a plan does not have a part of a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

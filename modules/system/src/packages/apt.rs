@@ -4,6 +4,7 @@ use contract::{arguments, module};
 use host::packages::{AptOptions, PackageState, RetryPolicy, UpgradeMode};
 use host::{Host, Output};
 use protocol::choices;
+use protocol::model::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -229,8 +230,8 @@ fn apt_options(args: &Args) -> AptOptions {
 pub(crate) fn with_output(host: &Host, outcome: Outcome, output: Option<Output>) -> Outcome {
     let Some(output) = output else {
         // A plan does not run the package manager, so its output is unknown.
-        let is_planned =
-            !host.is_live() && host.changes().iter().any(|change| change.kind == "package");
+        let is_planned = !host.is_live()
+            && host.changes().iter().any(|change| Kind::of(&change.kind) == Kind::Package);
         return if is_planned {
             outcome.with_unknown("stdout").with_unknown("stderr")
         } else {

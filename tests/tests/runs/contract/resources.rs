@@ -183,12 +183,13 @@ pub(super) fn violations(group: &str, home: &Path, inventory: &str, plan: &Value
 /// Compares what a diff and a plan remove, which is all that `engine_protect` and
 /// `--fail-on remove` look at.
 fn removal_violation(task: &str, declared: &[&Value], planned: &[&Value]) -> Option<String> {
-    let is_removal = |change: &&Value| change["action"] == "delete";
+    let is_removal = |change: &&Value| {
+        let removes = |field: &Value| {
+            kind(change).is_removed_by(text(&field["name"]), &text(&field["after"]).into())
+        };
+        change["action"] == "delete" || items(&change["fields"]).any(removes)
+    };
     let removed: Vec<&Value> = planned.iter().copied().filter(is_removal).collect();
-    // A plan shows an unmount as a change, so a diff is the stricter one here.
-    if declared.iter().any(|change| kind(change) == Kind::Mount) {
-        return None;
-    }
     let agrees = if declared.iter().any(is_removal) {
         let is_planned = |ours: &&Value| removed.iter().any(|theirs| is_same(ours, theirs));
         planned.is_empty() || declared.iter().copied().filter(is_removal).any(|c| is_planned(&c))

@@ -12,6 +12,7 @@ use language::template::Scope;
 use plan::event::Status;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::path::Path;
 use transport::{Become, ConnectionKind, remote_shell_command};
@@ -120,7 +121,9 @@ async fn adjust_for_planned_destination(
     result: &mut ActionResult,
 ) -> Result<()> {
     let creates_dest = |change: &&mut Change| {
-        change.action == Action::Create && change.kind == "directory" && change.name == dest
+        change.action == Action::Create
+            && Kind::of(&change.kind) == Kind::Directory
+            && change.name == dest
     };
     let Some(change) = result.changes.iter_mut().find(creates_dest) else { return Ok(()) };
     let stat_result = run_module_on(
@@ -158,7 +161,7 @@ async fn mark_destination_unknown(
     let existing_files = result
         .changes
         .iter()
-        .filter(|change| change.kind == "file" && change.action != Action::Create);
+        .filter(|change| Kind::of(&change.kind) == Kind::File && change.action != Action::Create);
     for path in existing_files
         .map(|change| change.name.clone())
         .chain([format!("{}/", dest.trim_end_matches('/'))])

@@ -9,6 +9,7 @@ use host::files::content::desired::parse_displayed_digest;
 use language::files::planned;
 use protocol::change::{Action, Change};
 use protocol::messages::{Response, Status};
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use protocol::wire::{Mode, Permission, Request};
 use remote::unstable::run_request;
@@ -69,7 +70,7 @@ pub(crate) async fn record_planned_changes(
     let origin = format!("the task `{}`", ctx.task_info.name);
     let mut file_count = 0;
     for change in &response.changes {
-        file_count += usize::from(change.kind == "file");
+        file_count += usize::from(Kind::of(&change.kind) == Kind::File);
         let path = Path::new(&change.name);
         match (change.kind.as_str(), change.action) {
             ("file" | "directory" | "link", Action::Delete) => planned::mark_removed(path),

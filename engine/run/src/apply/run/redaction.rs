@@ -9,6 +9,7 @@ use language::vault::{REDACTED, Redaction, Vault};
 use protocol::arguments::FromValue;
 use protocol::change::Change;
 use protocol::messages::{Response, Status};
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -201,7 +202,7 @@ impl Redactor {
     /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both
     /// become so.
     pub(crate) fn redact_change(&self, change: &mut Change) {
-        let name = if self.has_secret_command && change.kind == "command" {
+        let name = if self.has_secret_command && Kind::of(&change.kind) == Kind::Command {
             REDACTED.into()
         } else {
             self.redact_text(&change.name)

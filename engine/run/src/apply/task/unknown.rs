@@ -26,6 +26,7 @@ use plan::event::{Event, Status};
 use playbook::controller_actions::Trait;
 use playbook::{controller_actions, short_name};
 use protocol::change::Change;
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::time::Duration;
@@ -89,8 +90,7 @@ impl TaskContext<'_> {
             return;
         }
         // A plan can predict failures of file changes, but not of programs.
-        let runs_program =
-            |change: &Change| !matches!(change.kind.as_str(), "file" | "directory" | "link");
+        let runs_program = |change: &Change| !Kind::of(&change.kind).is_path();
         let is_uncertain = may_fail(outcome) && !outcome.changes.is_empty()
             || !outcome.unreported.is_empty()
             || outcome.changes.iter().any(runs_program);

@@ -4,6 +4,7 @@
 use crate::Host;
 use crate::files::Files;
 use protocol::change::Change;
+use protocol::model::kind::Kind;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -38,7 +39,8 @@ impl Host {
     pub(crate) fn invalidate_traversal_cache(&mut self, change: &Change) {
         let is_ordinary_file = |change: &Change| {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
-            change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
+            Kind::of(&change.kind) == Kind::File
+                && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
         };
         if let Some(cache) =
             self.memory.module_run.get_mut::<TraversalCache>().filter(|_| !is_ordinary_file(change))

@@ -2,7 +2,7 @@
 //! other package operation.
 
 use crate::Command;
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use crate::packages::apt::{DPKG_STATUS_FILE, untranslated_locale};
 use crate::packages::{PACKAGE_KIND, PackageManager, Packages};
 use protocol::change::{Action, Change};

@@ -11,7 +11,7 @@ mod encryption;
 pub use crate::state_files::journal_files::PendingJournalEntry;
 pub use encryption::load_or_create_key;
 
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use crate::records::ledger::{Declaration, storage, version1};
 use crate::state_files::journal_files::DONE_SUFFIX;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
@@ -20,6 +20,7 @@ use protocol::change::Action;
 use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
 use protocol::messages;
 use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity, Status};
+use protocol::model::kind::Kind;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -223,7 +224,7 @@ fn done_path(file: &Path) -> PathBuf {
 }
 
 fn is_path(resource: &Resource) -> bool {
-    matches!(resource.kind.as_str(), "file" | "directory" | "link")
+    Kind::of(&resource.kind).is_path()
 }
 
 impl RunJournals {

@@ -14,6 +14,7 @@ use crate::traits::ModuleTraits;
 use indexmap::{IndexMap, IndexSet};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::ledger::TaskOwner;
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
@@ -282,8 +283,8 @@ impl TrackedTask {
                     finding.removal = RemovalPolicy::IfUnchanged;
                 }
                 // Any other module writes a whole file to change only a part of it.
-                finding.sets_content &= traits.owns_files || finding.kind == "link";
-                let is_file = finding.kind == "file" && !finding.absent;
+                finding.sets_content &= traits.owns_files || Kind::of(&finding.kind) == Kind::Link;
+                let is_file = Kind::of(&finding.kind) == Kind::File && !finding.absent;
                 finding.claim.managed_properties.content = finding.sets_content
                     && !(is_file && keeps_content)
                     || is_file && traits.downloads_content;
@@ -327,7 +328,10 @@ impl Declaration {
             return;
         }
         let edited = self.findings.iter().filter(|finding| {
-            finding.changed && finding.existed && !finding.absent && finding.kind == "file"
+            finding.changed
+                && finding.existed
+                && !finding.absent
+                && Kind::of(&finding.kind) == Kind::File
         });
         let edit = |file: &Finding| {
             Finding::new(

@@ -138,6 +138,7 @@ kinds! {
     // Storage
     Mount("mount", &["state", "source"])
         .through(Mechanism::Mount)
+        .removed_in_state("unmounted")
         .always_declared()
         .prone_to_side_effects();
     Device("device", &["holds"]);

@@ -1,6 +1,7 @@
 //! Recognises the changes with which an undo may restore access that a run has revoked.
 
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use std::collections::HashSet;
 
 /// Parts of the paths of files in which each line grants access.
@@ -42,7 +43,7 @@ pub(super) fn may_grant_access(change: &Change) -> bool {
 /// Returns true unless the change is known to add no new line to the file.
 fn may_add_lines(change: &Change) -> bool {
     let content = change.fields.iter().find(|field| field.name == "content");
-    let Some(content) = content else { return change.kind == "link" };
+    let Some(content) = content else { return Kind::of(&change.kind) == Kind::Link };
     let Some((before, after)) = content.before.as_str().zip(content.after.as_str()) else {
         return true;
     };

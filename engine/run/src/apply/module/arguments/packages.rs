@@ -1,6 +1,7 @@
 //! Distinguishes the packages that a task requests from those installed as dependencies.
 
 use protocol::change::{Action, Change, ResourcePattern};
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 
 /// Arguments that hold package names.
@@ -27,7 +28,9 @@ pub(crate) fn requested_names(args: &Map) -> Vec<String> {
 pub(crate) fn mark_dependencies(changes: &mut [Change], names: &[String]) {
     let is_requested =
         |change: &Change| names.iter().any(|name| refers_to_package(name, &change.name));
-    let is_package = |change: &Change| change.kind == "package" && change.action == Action::Create;
+    let is_package = |change: &Change| {
+        Kind::of(&change.kind) == Kind::Package && change.action == Action::Create
+    };
     if changes.iter().any(|change| is_package(change) && is_requested(change)) {
         changes
             .iter_mut()

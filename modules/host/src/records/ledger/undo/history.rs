@@ -2,7 +2,7 @@
 
 use super::model::{Fields, Record, Resource, State, fields};
 use super::store;
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use indexmap::IndexMap;
 use protocol::ledger::TaskOwner;
 use std::collections::HashSet;

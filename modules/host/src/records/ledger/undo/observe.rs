@@ -1,7 +1,7 @@
 //! Reads the state of a resource, in the same form when a change is recorded and when it is undone.
 
 use super::model::{CONTENT_FIELD, Fields, Resource, State, fields};
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{FileKind, encoding};
 use crate::records::ledger::model::to_path;

@@ -3,7 +3,7 @@
 
 use super::messages::{RunEnd, StoredRun, UndoRecording};
 use super::model::Record;
-use crate::command::io_error_message;
+use crate::calls::io_error_message;
 use crate::records::ledger::model::digest as short_digest;
 use crate::records::ledger::queries::RunReport;
 use crate::state_files::store;
