@@ -95,6 +95,15 @@ impl ReviewRestriction {
         }
     }
 
+    fn require_unprotected(&mut self, change: &Change) -> Result<(), ModuleError> {
+        let Some(failure) = protection::protection_failure(&self.protection, change) else {
+            return Ok(());
+        };
+        self.stage = ApprovalStage::Refused;
+        self.protection_failure = Some(failure.clone());
+        Err(failure.into())
+    }
+
     fn is_read_only(&self) -> bool {
         matches!(self.permission, Permission::ReadOnly)
     }
@@ -169,6 +178,16 @@ impl Host {
             && self.restriction.as_ref().is_some_and(|restriction| !restriction.permits(change))
     }
 
+    /// Fails if a change that the module makes later would destroy a protected resource. Call it
+    /// before the steps that lead up to that change.
+    #[doc(hidden)]
+    pub fn require_unprotected(&mut self, change: &Change) -> Result<(), ModuleError> {
+        match self.restriction.as_mut().filter(|_| self.live) {
+            Some(restriction) => restriction.require_unprotected(change),
+            None => Ok(()),
+        }
+    }
+
     /// Checks changes that are about to be made.
     ///
     /// # Errors
@@ -184,11 +203,7 @@ impl Host {
         let (mut unmatched, mut is_empty) = (Vec::new(), true);
         for change in changes {
             is_empty = false;
-            if let Some(failure) = protection::protection_failure(&restriction.protection, change) {
-                restriction.stage = ApprovalStage::Refused;
-                restriction.protection_failure = Some(failure.clone());
-                return Err(failure.into());
-            }
+            restriction.require_unprotected(change)?;
             let change = restriction.as_planned(change);
             if !restriction.permits(&change) {
                 unmatched.push(change.into_owned());

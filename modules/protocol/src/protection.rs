@@ -102,18 +102,27 @@ impl Protection {
     }
 
     /// Returns the first pattern that protects a resource. A pattern with a path also protects
-    /// everything below that path, and the directories and links above it.
+    /// everything below that path, and the directories, links and mounts above it. A pattern for a
+    /// unit also protects the unit's file.
     pub fn pattern_for(&self, kind: &str, name: &str) -> Option<&str> {
         let resource = format!("{kind} {name}");
+        let has_path = is_path_kind(kind) || Kind::of(kind) == Kind::Mount;
+        let unit = unit_of_file(kind, name).map(|unit| format!("{} {unit}", Kind::Unit.name()));
         let protects = |pattern: &&str| {
             // The first comparison is for names that contain wildcard characters.
             *pattern == resource
                 || matches(pattern, &resource)
-                || is_path_kind(kind)
-                    && pattern_path(pattern).is_some_and(|path| overlaps(path, kind, name))
+                || has_path && pattern_path(pattern).is_some_and(|path| overlaps(path, kind, name))
+                || unit.as_ref().is_some_and(|unit| matches(pattern, unit))
         };
         self.patterns.iter().map(String::as_str).find(protects)
     }
+}
+
+/// Returns the unit that a file in one of systemd's directories defines.
+fn unit_of_file<'n>(kind: &str, path: &'n str) -> Option<&'n str> {
+    let (directory, name) = path.rsplit_once('/').filter(|_| Kind::of(kind) == Kind::File)?;
+    (directory.ends_with("/systemd/system") || directory.ends_with("/systemd/user")).then_some(name)
 }
 
 /// Returns the absolute path in a pattern. The kind is ignored, so that `file /srv/data` also
@@ -170,7 +179,12 @@ mod tests {
             ("directory /srv/*/data", "file", "/srv/notes", false),
             ("directory /srv/*/data", "directory", "/srv/shop/cache", false),
             ("directory /srv/[a]", "file", "/srv/[a]/x", true),
-            ("directory /srv/data", "mount", "/srv/data", false),
+            ("directory /srv/data", "mount", "/srv/data", true),
+            ("directory /srv/data", "mount", "/srv", true),
+            ("directory /srv/data", "mount", "/srv/cache", false),
+            ("unit app.service", "file", "/etc/systemd/system/app.service", true),
+            ("unit *", "file", "/home/ann/.config/systemd/user/a.timer", true),
+            ("unit *", "file", "/srv/app.service", false),
         ] {
             let protection = Protection { patterns: vec![pattern.into()], ..Protection::default() };
             assert_eq!(

@@ -326,3 +326,71 @@ fn a_service_restarts_if_its_files_are_deleted_or_mounted_over() {
     expect_failure(&site.apply(&task), "/srv/env does not exist");
     assert_eq!(site.inspect("echo $pid"), before);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_running_service_survives_mistakes_and_edits_by_hand_are_reported() {
+    let site = Site::new();
+    let with_mount = |service: Value| {
+        let mut task = unit(service);
+        task["systemd_unit"]["unit"] = json!({"RequiresMountsFor": "/var/lib"});
+        task
+    };
+    let sleep = "/bin/sleep infinity";
+    let healthy = with_mount(json!({"ExecStart": sleep}));
+    site.apply(&healthy).expect_exit(0);
+    let before = site.inspect("echo $pid");
+    for service in [
+        json!({"ExecStart": "/bin/slep infinity"}),
+        json!({"ExecStart": sleep, "ExecStartPre": "/bin/true", "User": "nobdy"}),
+        json!({"ExecStart": sleep, "EnvironmentFile": "/etc/missing"}),
+    ] {
+        expect_failure(&site.apply(&with_mount(service)), "does not exist");
+    }
+    let absent = json!({"systemd_unit": {"name": "app", "state": "absent"}});
+    std::fs::create_dir(site.directory.path().join("group_vars")).unwrap();
+    site.write("group_vars/all.yaml", "engine_protect: [unit app.service]");
+    site.plan(&absent).expect_exit(6);
+    site.apply(&absent).expect_exit(6);
+    site.run(&["destroy", "--yes"], &healthy);
+    assert_eq!(site.inspect("echo $pid"), before);
+
+    site.hosts.sh(
+        0,
+        r"set -e; cd /etc/systemd/system; mkdir app.service.d
+        printf '[Service]\nExecStart=\nExecStart=/bin/sleep 5555\n' >app.service.d/override.conf",
+    );
+    let run = site.plan(&healthy);
+    let output = format!("{}{}", run.out, run.err);
+    assert!(output.contains("override.conf overrides the declared `ExecStart`"), "{output}");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn drift_reports_lost_mount_options_crash_loops_and_edited_programs() {
+    let site = Site::new();
+    site.write("tool", "#!/bin/sh\necho 1.1.0\n");
+    let service = json!({
+        "ExecStart": "/bin/sh -c 'test ! -e /srv/broken && exec sleep infinity'",
+        "Restart": "always",
+        "RestartSec": 5,
+    });
+    let tasks = json!({"block": [
+        {"binary": {"name": "tool", "src": "tool", "version": "1.1.0"}},
+        {"mount": {"path": "/mnt/q", "src": "tmpfs", "fstype": "tmpfs", "opts": "noexec", "state": "mounted"}},
+        unit(service),
+    ]});
+    site.apply(&tasks).expect_exit(0);
+    site.run(&["drift"], &tasks).expect_exit(0);
+    site.inspect("echo '#x' >>/usr/local/bin/tool; mount -o remount,exec /mnt/q; touch /srv/broken; kill $pid");
+    let restarts = || site.hosts.sh(0, "systemctl show -P NRestarts app").parse::<u32>().unwrap();
+    poll_until(|| (restarts() >= 2).then_some(())).expect("systemd restarts the service");
+    let drift = site.run(&["drift"], &tasks);
+    for finding in ["/usr/local/bin/tool", "without noexec", "crash-looping -> started"] {
+        expect_failure(&drift, finding);
+    }
+    site.hosts.sh(0, "rm /srv/broken");
+    site.apply(&tasks).expect_exit(0);
+    assert_eq!(site.hosts.sh(0, "tail -1 /usr/local/bin/tool"), "echo 1.1.0");
+    site.run(&["drift"], &tasks).expect_exit(0);
+}

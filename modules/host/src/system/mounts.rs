@@ -429,10 +429,12 @@ impl Mounts<'_> {
             return Ok(());
         }
         let missing = missing.join(",");
+        // A drift check ignores mere events, so it gets the declared state instead of the action.
+        let after = if self.host.is_drift_check() { "mounted" } else { "remounted" };
         self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
             "state",
             format!("mounted without {missing}"),
-            "remounted",
+            after,
         ));
         self.run_mount_command(
             &["mount", "-o", &format!("remount,{}", line.options), "--", &line.path],

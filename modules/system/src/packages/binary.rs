@@ -39,8 +39,8 @@ contract::arguments! {
         /// `ALGORITHM:URL` of a checksum file.
         checksum: Option<String>,
         /// The exact version, with any suffix such as `-rc1`. The new program must report it. If
-        /// the installed program reports it, and is known to come from a file with the `checksum`,
-        /// if any, nothing is copied or downloaded.
+        /// the installed program reports it, is unchanged since the last apply, and is known to come
+        /// from a file with the `checksum`, if any, nothing is copied or downloaded.
         version: Option<String>,
         /// The arguments that make the program print its version.
         version_command: Vec<String> = vec!["--version".to_string()],
@@ -123,7 +123,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new()
         .with("path", path.display().to_string())
         .with("previous_version", previous_version);
-    let has_version = installed == Some(Reported::Wanted);
+    let has_version =
+        installed == Some(Reported::Wanted) && !provenance::is_edited(args, host, &path)?;
     let has_checksum = checksum.is_some() || checksum_list.is_some();
     let mut is_current = has_version && (!has_checksum || provenance::is_noted(args, host, &path)?);
     if !is_current && let Some((algorithm, url)) = checksum_list {
@@ -139,6 +140,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if is_current {
         host.files().converge(&path, &desired)?;
+        provenance::write_version(args, host, &path, true)?;
         return final_outcome(args, host, &path, outcome);
     }
     let bytes = read_source(args, host)?;
@@ -154,6 +156,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     program.spare_link_target(host)?;
     program.check(host, version.as_ref(), installed)?;
     let backup_path = program.install(host)?;
+    provenance::write_version(args, host, &path, false)?;
     if is_extracted {
         provenance::write(args, host, &path)?;
     }

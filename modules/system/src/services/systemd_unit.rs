@@ -1,15 +1,19 @@
 //! The `systemd_unit` module: manages a unit file together with the running unit.
 
+mod drop_ins;
 mod render;
 mod startable;
 
 use crate::services::systemd::ManagerScope;
 use contract::{arguments, module};
+use drop_ins::with_drop_ins;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
 use host::unstable::UnitInputs;
 use host::{Command, Host};
+use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Map;
 use render::render_unit;
@@ -46,7 +50,8 @@ arguments! {
         install: Option<Map>,
         /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
         enabled: bool = true,
-        /// The desired state. `absent` stops and disables the unit and removes its file.
+        /// The desired state. `absent` stops and disables the unit and removes its file. No state
+        /// leaves a service to its timer or socket, so install such a service with `template`.
         state: State = State::Started,
         /// If true, restart a running unit if its file, its program or a watched path has changed
         /// since it started.
@@ -89,7 +94,8 @@ module! {
           changed since it started, even if an earlier apply was interrupted.\n\n\
           The host's `systemd-analyze verify` checks the file before it is written, also in a plan. \
           The task fails if systemd would ignore a line or refuse the unit. It also fails, and leaves a \
-          running service alone, if a restart would fail for lack of its program, user or group.\n\n\
+          running service alone, if a restart would fail for lack of its program, account or \
+          `EnvironmentFile`. A warning names any drop-in that replaces the declared command or account.\n\n\
           A service that the task starts must stay up for three seconds. If it crashes once, it must \
           then stay up for ten. A service that is found crash-looping is restarted and checked in \
           the same way. Repeated exits that are further apart cause a warning, and so does a service \
@@ -146,6 +152,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         unit = units.observe(&name)?;
     }
     require_loaded_from(&file, &unit, host)?;
+    drop_ins::warn_about_overrides(&content, &file, &unit, host);
     if args.state == State::Reloaded && file_changed && unit.is_running() {
         host.warn(format!("a reload does not apply the new file of {name}: restart it"));
     }
@@ -180,6 +187,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && host.units(scope).is_crash_looping(&name, &unit)?
     {
         host.warn(format!("{name} is crash-looping: see `journalctl -u {name}` on the host"));
+        // A drift check ignores mere events, such as a restart.
+        if host.is_drift_check() {
+            let change = Change::new(Action::Update, Kind::Unit.name(), &*name);
+            host.record_change(change.field("state", "crash-looping", "started"));
+        }
         run = RunState::Restarted;
     }
     let restarts_afresh = run == RunState::Restarted && unit.is_auto_restarted()
@@ -238,44 +250,13 @@ fn check_file(
     require_program(name, &settings, &unit, host)?;
     if restarts_if_changed(args) {
         require_accounts(name, &settings, &unit, scope, host)?;
+        require_environment_files(name, &settings, &unit, host)?;
     }
     Ok(())
 }
 
 fn restarts_if_changed(args: &Args) -> bool {
     args.state == State::Restarted || args.state == State::Started && args.restart_on_change
-}
-
-/// Returns the unit's drop-ins in the order in which they apply, with those beside its file that
-/// systemd has not loaded yet.
-fn drop_ins(file: &Path, unit: &Unit, host: &mut Host) -> Vec<PathBuf> {
-    let mut directory = file.as_os_str().to_owned();
-    directory.push(".d");
-    let directory = PathBuf::from(directory);
-    // systemd ignores a directory that it cannot list.
-    let names = host.files().entry_names(&directory).ok().flatten().unwrap_or_default();
-    let names = names.into_iter().filter(|name| {
-        let name = name.to_string_lossy();
-        name.ends_with(".conf") && !name.starts_with('.')
-    });
-    let loaded = unit.property("DropInPaths").split_whitespace().map(PathBuf::from);
-    let mut paths: Vec<PathBuf> = loaded.chain(names.map(|name| directory.join(name))).collect();
-    paths.sort_by(|a, b| a.file_name().cmp(&b.file_name()));
-    paths.dedup();
-    paths
-}
-
-/// Returns the unit file's `content`, followed by that of its drop-ins.
-fn with_drop_ins(content: &str, file: &Path, unit: &Unit, host: &mut Host) -> String {
-    let mut settings = content.to_owned();
-    for path in drop_ins(file, unit, host) {
-        // A drop-in may be masked by a link to /dev/null, or be unknown in a plan.
-        if let Ok(Some(text)) = host.files().read(&path) {
-            settings.push('\n');
-            settings.push_str(&String::from_utf8_lossy(&text));
-        }
-    }
-    settings
 }
 
 /// In an apply, fails if systemd has loaded the unit from another file, which takes precedence.
@@ -347,7 +328,12 @@ fn inputs<'a>(
         }
     }
     paths.extend(args.watch.iter().flatten().map(|p| host.expand_home(p)));
-    UnitInputs { scope: args.scope.to_scope(), name, drop_ins: drop_ins(file, unit, host), paths }
+    UnitInputs {
+        scope: args.scope.to_scope(),
+        name,
+        drop_ins: drop_ins::paths(file, unit, host),
+        paths,
+    }
 }
 
 /// Stops and disables the unit, deletes its file and has systemd forget it.
@@ -357,6 +343,12 @@ fn remove_unit(
     file: PathBuf,
     host: &mut Host,
 ) -> Result<Outcome, ModuleError> {
+    // The service must not be stopped if its removal is then refused.
+    if host.is_live() && host.files().stat(&file)?.is_some() {
+        host.require_unprotected(&Change::new(Action::Delete, Kind::Unit.name(), name))?;
+        let path = file.to_string_lossy();
+        host.require_unprotected(&Change::new(Action::Delete, Kind::File.name(), path))?;
+    }
     let unit_exists = host.units(scope).observe(name)?.exists();
     if unit_exists {
         let desired = DesiredUnit {

@@ -1,5 +1,5 @@
-//! Notes which archive an installed program was extracted from. The task's `checksum` is that of
-//! the archive, which every run would otherwise have to download again.
+//! Notes where an installed program came from: its archive, whose `checksum` every run would
+//! otherwise have to download again, and its version, which an edited program still reports.
 
 use super::{Args, source_label};
 use formats::digest::content_hash;
@@ -21,6 +21,44 @@ pub(super) fn write(args: &Args, host: &mut Host, path: &Path) -> Result<(), Mod
         write_note(host, &subject(path), Some(note));
     }
     Ok(())
+}
+
+/// Returns true if the program has changed since an apply last saw it with the task's version.
+pub(super) fn is_edited(args: &Args, host: &mut Host, path: &Path) -> Result<bool, ModuleError> {
+    let Some(note) = read_note(host, &version_subject(path)) else { return Ok(false) };
+    match note.split_once(' ') {
+        Some((version, digest)) if version == version_hash(args) => {
+            Ok(host.files().digest(path, "sha256")?.as_deref() != Some(digest))
+        }
+        _ => Ok(false),
+    }
+}
+
+/// In an apply, notes that the program at `path` is the task's version. If the program `is_checked`,
+/// `is_edited` has just confirmed any note on that version.
+pub(super) fn write_version(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+    is_checked: bool,
+) -> Result<(), ModuleError> {
+    if !host.is_live() || args.version.is_none() {
+        return Ok(());
+    }
+    let (subject, version) = (version_subject(path), version_hash(args));
+    if !(is_checked && read_note(host, &subject).is_some_and(|note| note.starts_with(&version))) {
+        let digest = host.files().digest(path, "sha256")?;
+        write_note(host, &subject, digest.map(|digest| format!("{version} {digest}")));
+    }
+    Ok(())
+}
+
+fn version_hash(args: &Args) -> String {
+    content_hash(args.version.as_deref().unwrap_or_default().as_bytes())
+}
+
+fn version_subject(path: &Path) -> String {
+    format!("binary version {}", path.display())
 }
 
 fn subject(path: &Path) -> String {

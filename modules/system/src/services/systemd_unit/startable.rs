@@ -1,14 +1,14 @@
 //! Checks that a running service could start again, before a restart stops it. `settings` is the
 //! text of the unit file and its drop-ins.
 
+use super::drop_ins::assignments;
 use host::Host;
 use host::services::systemd::{Scope, Unit};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// Prefixes of the settings that can create a file or account, or make it appear elsewhere.
-const PROVIDERS: [&str; 6] =
-    ["ExecStartPre", "Root", "Bind", "Extension", "MountImages", "RequiresMountsFor"];
+/// Prefixes of the settings that give a service its own view of the file system.
+const NAMESPACE_SETTINGS: [&str; 4] = ["Root", "Bind", "Extension", "MountImages"];
 
 /// In an apply, fails if the program in `ExecStart` does not exist.
 pub(super) fn require_program(
@@ -21,6 +21,7 @@ pub(super) fn require_program(
     if let Some(program) = program.filter(|program| program.starts_with('/') && is_literal(program))
         && host.is_live()
         && is_checked(settings, unit)
+        && !may_provide_file(settings, program)
         && host.files().stat_followed(Path::new(program))?.is_none()
     {
         let hint = "correct `ExecStart`, or install the program in an earlier task";
@@ -40,7 +41,12 @@ pub(super) fn require_accounts(
     let is_dynamic = last_value(settings, "DynamicUser").is_some_and(|value| {
         !["", "0", "no", "n", "false", "f", "off"].contains(&value.to_lowercase().as_str())
     });
-    if scope != Scope::System || is_dynamic || !is_checked(settings, unit) {
+    // Other commands already run under the account.
+    let may_create_account = assignments(settings).any(|(key, value)| {
+        let mut prefix = value.chars().take_while(|character| "@-:+!".contains(*character));
+        key == "PermissionsStartOnly" || key == "ExecStartPre" && prefix.any(|c| "+!".contains(c))
+    });
+    if scope != Scope::System || is_dynamic || may_create_account || !is_checked(settings, unit) {
         return Ok(());
     }
     for (setting, kind) in [("User", "user"), ("Group", "group"), ("SupplementaryGroups", "group")]
@@ -72,11 +78,13 @@ pub(super) fn require_environment_files(
     if !is_checked(settings, unit) {
         return Ok(());
     }
-    let files = unit.property("EnvironmentFiles").lines();
-    for file in files.filter_map(|line| line.strip_suffix(" (ignore_errors=no)")) {
-        // A drop-in that a plan deletes is still loaded.
-        if is_literal(file)
-            && settings.contains(file)
+    let files = assignments(settings).filter(|(key, _)| *key == "EnvironmentFile");
+    let files: Vec<&str> = files.map(|(_, file)| file).collect();
+    // An empty value resets the list, and a `-` makes a file optional.
+    for file in files.into_iter().rev().take_while(|file| !file.is_empty()) {
+        if file.starts_with('/')
+            && is_literal(file)
+            && !may_provide_file(settings, file)
             && matches!(host.files().stat_followed(Path::new(file)), Ok(None))
         {
             let hint = "restore the file, or make it optional with a `-` before its path";
@@ -90,10 +98,20 @@ fn missing(what: &str, name: &str) -> Failure {
     Failure::new(format!("{what} does not exist, so the running {name} is left as it is"))
 }
 
-/// Returns true if the service is running, and its own settings cannot provide what is missing.
+/// Returns true if the service is running, and sees the host's files and accounts.
 fn is_checked(settings: &str, unit: &Unit) -> bool {
-    let provides = |line: &str| PROVIDERS.iter().any(|setting| line.trim().starts_with(setting));
-    unit.property("SubState") == "running" && !settings.lines().any(provides)
+    let has_namespace = assignments(settings)
+        .any(|(key, _)| NAMESPACE_SETTINGS.iter().any(|setting| key.starts_with(setting)));
+    unit.property("SubState") == "running" && !has_namespace
+}
+
+/// Returns true if starting the service may create or mount a file that is missing now.
+fn may_provide_file(settings: &str, file: &str) -> bool {
+    let may_contain = |mount: &str| !is_literal(mount) || Path::new(file).starts_with(mount);
+    assignments(settings).any(|(key, value)| {
+        key == "ExecStartPre"
+            || key == "RequiresMountsFor" && value.split_whitespace().any(may_contain)
+    })
 }
 
 /// Returns false if systemd may expand or unquote the word.
@@ -103,6 +121,5 @@ fn is_literal(word: &str) -> bool {
 
 /// Returns the value that is assigned to a setting last.
 fn last_value<'a>(settings: &'a str, name: &str) -> Option<&'a str> {
-    let mut assignments = settings.lines().rev().filter_map(|line| line.split_once('='));
-    assignments.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+    assignments(settings).filter(|(key, _)| *key == name).last().map(|(_, value)| value)
 }
