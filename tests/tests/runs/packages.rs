@@ -278,6 +278,29 @@ fn a_pin_that_one_task_installs_applies_to_the_next() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_removal_that_an_earlier_task_enables_is_not_planned_as_an_installation() {
+    let hosts = Hosts::for_test(1, &[]);
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let tasks = json!([
+        {"shell": "apt-mark unhold x-tool"},
+        {"apt": {"name": "x-tool", "state": "absent"}},
+    ]);
+    let playbook = json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]);
+    std::fs::write(directory.path().join("site.yaml"), playbook.to_string()).unwrap();
+    hosts.remove_debian_sources(0);
+    hosts.sh(0, PINNED);
+    hosts.sh(0, "apt-get -qy install x-tool && apt-mark hold x-tool");
+    let engine = |args: &[&str]| Program::engine(args, directory.path(), directory.path()).run();
+    let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0);
+    assert!(plan.out.contains("? apt x-tool"), "{}", plan.out);
+    engine(&["plan", "-i", "hosts.yaml", "--fail-on", "remove"]).expect_exit(6);
+    engine(&["apply", "plan.json"]).expect_exit(0);
+    hosts.sh(0, "! dpkg -s x-tool");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn apt_installs_even_if_its_hook_fails() {
     let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();

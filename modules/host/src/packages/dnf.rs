@@ -239,6 +239,9 @@ impl Packages<'_> {
             return Ok(Vec::new());
         }
         let Some(mut rows) = self.preview_transaction(manager, verb, &names, options)? else {
+            if verb == "remove" {
+                return Err(super::unknown_removal());
+            }
             self.record_package_changes(
                 &names
                     .iter()

@@ -149,6 +149,12 @@ impl PackageStep {
     }
 }
 
+/// Returns the result of a removal that the package manager refuses now, but may accept after the
+/// planned changes. Its steps are not known, and must not pass as installations of unknown versions.
+fn unknown_removal() -> ModuleError {
+    ModuleError::Unknown("the package manager's answer after the earlier tasks".into())
+}
+
 /// The return value in which a failure describes the package changes that are missing from the
 /// reviewed plan.
 pub const UNREVIEWED_PACKAGES_KEY: &str = "unreviewed_packages";

@@ -45,6 +45,9 @@ impl Packages<'_> {
             && !self.host.is_live()
             && (is_list_update_planned || self.simulation_may_differ())
         {
+            if verb == "remove" {
+                return Err(crate::packages::unknown_removal());
+            }
             let unknown = |spec: &PackageSpec| PackageStep {
                 name: spec.name.clone(),
                 unknown: true,
