@@ -383,7 +383,8 @@ fn drift_reports_lost_mount_options_crash_loops_and_edited_programs() {
     site.apply(&tasks).expect_exit(0);
     site.engine(&["drift", "-i", "hosts.yaml"]).expect_exit(0);
     site.inspect("echo '#x' >>/usr/local/bin/tool; mount -o remount,exec /mnt/q; touch /srv/broken; kill $pid");
-    let restarts = || site.hosts.sh(0, "systemctl show -P NRestarts app").parse::<u32>().unwrap();
+    let restarts =
+        || site.hosts.sh(0, "systemctl show -P NRestarts app").trim().parse::<u32>().unwrap();
     poll_until(|| (restarts() >= 2).then_some(())).expect("systemd restarts the service");
     let drift = site.engine(&["drift", "-i", "hosts.yaml"]);
     for finding in ["/usr/local/bin/tool", "without noexec", "crash-looping -> started"] {
@@ -391,6 +392,6 @@ fn drift_reports_lost_mount_options_crash_loops_and_edited_programs() {
     }
     site.hosts.sh(0, "rm /srv/broken");
     site.apply(&tasks).expect_exit(0);
-    assert_eq!(site.hosts.sh(0, "tail -1 /usr/local/bin/tool"), "echo 1.1.0");
+    assert_eq!(site.hosts.sh(0, "tail -1 /usr/local/bin/tool").trim(), "echo 1.1.0");
     site.engine(&["drift", "-i", "hosts.yaml"]).expect_exit(0);
 }
