@@ -169,7 +169,10 @@ pub(crate) async fn reboot(
             );
             return Ok(failed(&message, Some(started)));
         }
-        if !output.success() && !output.stderr_text().is_empty() && output.code != 255 {
+        // The shutdown may end the command. `ssh` then exits with 255, but a message bus reports the
+        // signal: SIGHUP, SIGKILL or SIGTERM.
+        let was_cut_off = matches!(output.code, 129 | 137 | 143 | 255);
+        if !output.success() && !output.stderr_text().is_empty() && !was_cut_off {
             let message = format!(
                 "Reboot command failed. Error was: '{}, {}'",
                 output.stdout_text().trim(),
