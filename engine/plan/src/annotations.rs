@@ -23,6 +23,10 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub names_delegates: bool,
+    /// True if the plan was made with `--observe`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_observed: bool,
     /// The revision that the planned one was compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base: Option<Base>,

@@ -10,8 +10,8 @@ use super::plan::{format_commit_line, run_exit_code, run_plan, without_repeated_
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
 use super::saved::{self, ValidatedPlan};
 use super::setup::options::{
-    ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
-    TargetOptions,
+    ConnectionOptions, InventoryOptions, PlanningOptions, PlaybookOptions, ProfileOptions,
+    PruneOptions, TargetOptions,
 };
 use super::setup::session::{Session, runtime};
 use super::undo::{self, UndoOnFailure};
@@ -105,6 +105,8 @@ pub(super) struct Apply {
     /// Seconds to wait for a host that is locked by another apply
     #[arg(long, value_name = "SECONDS", default_value_t = super::setup::session::DEFAULT_LOCK_TIMEOUT_SECONDS)]
     lock_timeout: u64,
+    #[command(flatten)]
+    planning: PlanningOptions,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
     #[command(flatten, next_help_heading = "Targeting options")]
@@ -142,6 +144,7 @@ impl Apply {
             take_over: None,
             require_all_hosts: false,
             lock_timeout: super::setup::session::DEFAULT_LOCK_TIMEOUT_SECONDS,
+            planning: PlanningOptions::default(),
             hosts,
             target: TargetOptions::default(),
             playbook,
@@ -176,6 +179,7 @@ impl Apply {
             self.diff || self.report.is_some(),
         )?;
         session.set_lock_timeout(self.lock_timeout);
+        session.set_observes(self.planning.observe || session.observes());
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.to_settings())?;
         if let Some(run) = &self.take_over {
@@ -356,6 +360,7 @@ impl Apply {
     fn apply_saved_plan(&self, path: &Path) -> CommandResult {
         for (option, is_given) in [
             ("--prune", self.prune.to_settings().is_some()),
+            ("--observe", self.planning.observe),
             ("--target", !self.target.target.is_empty()),
         ] {
             if is_given {

@@ -6,8 +6,8 @@ use super::machines::{MachineScope, PendingMachineChanges};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
 use super::saved;
 use super::setup::options::{
-    ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
-    TargetOptions,
+    ConnectionOptions, InventoryOptions, PlanningOptions, PlaybookOptions, ProfileOptions,
+    PruneOptions, TargetOptions,
 };
 use super::setup::session::{Session, runtime};
 use super::undo;
@@ -56,6 +56,8 @@ pub(super) struct Plan {
     /// Save facts and the results of read-only tasks, without secrets, for `engine diff --snapshot`
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
+    #[command(flatten)]
+    planning: PlanningOptions,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
     #[command(flatten, next_help_heading = "Targeting options")]
@@ -173,6 +175,7 @@ impl Plan {
     pub(super) fn run(&self) -> CommandResult {
         let revisions = self.base.as_deref().map(Revisions::find).transpose()?;
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
+        session.set_observes(self.planning.observe || session.observes());
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.to_settings())?;
         let pending = MachineScope::for_session(&session)?

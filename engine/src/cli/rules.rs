@@ -196,6 +196,7 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     let planned: HashSet<&str> = plan.hosts().into_iter().chain(plan.delegates()).collect();
     let mut annotations = Annotations::default();
     annotations.names_delegates = true;
+    annotations.is_observed = session.observes();
     for group in inventory.groups.keys().filter(|group| *group != "all") {
         let mut hosts = inventory.hosts_of(group);
         hosts.retain(|host| planned.contains(host.as_str()));

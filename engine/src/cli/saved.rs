@@ -279,6 +279,7 @@ pub(super) fn load_and_validate(
     };
     let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
     session.set_fingerprinter(fingerprinter);
+    session.set_observes(annotations.is_observed);
     if resumes {
         session.enable_resume();
         session.set_saved_plan(reviewed.clone());

@@ -185,6 +185,8 @@ struct TaskState {
     is_drift_check: bool,
     /// True if the task sees the real host, without the simulated changes of earlier tasks.
     is_check_only: bool,
+    /// True in a plan with `--observe`.
+    observes: bool,
     warnings: Vec<String>,
     /// Maps resolved symlink targets to the paths that the module requested.
     requested_paths: HashMap<PathBuf, PathBuf>,
@@ -290,6 +292,18 @@ impl Host {
     /// named by hash is not available.
     pub fn mark_as_drift_check(&mut self) {
         self.task.is_drift_check = true;
+    }
+
+    /// Sets whether the current module run belongs to a plan with `--observe`.
+    #[doc(hidden)]
+    pub fn set_observes(&mut self, observes: bool) {
+        self.task.observes = observes;
+    }
+
+    /// Returns true if the current module run belongs to a plan with `--observe`.
+    #[doc(hidden)]
+    pub fn observes(&self) -> bool {
+        self.task.observes
     }
 
     /// Returns true if the current module run is a drift check replayed from the ledger.

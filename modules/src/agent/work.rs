@@ -347,6 +347,7 @@ fn execute_request(
         has_secrets,
         is_result_unused,
         is_before_any_change,
+        observes,
         task_id,
         access_backup_id,
         placeholder_cause: unknown_source,
@@ -372,6 +373,7 @@ fn execute_request(
     redacted_content.into_iter().for_each(|text| host.set_redacted_content(text));
     host.unseen = is_result_unused;
     host.is_awaited = !is_before_any_change;
+    host.set_observes(observes);
     host.declarer = task_id;
     host.reviewed = reviewed_packages;
     host.beginning = if live { records.start_entry.take() } else { None };

@@ -245,6 +245,7 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         clone_id: more.clone,
         playbook: more.playbook,
         disables_optimizations: more.lockstep,
+        observes: false,
         saved_plan: more.plan,
         command_line: more.command,
         taken_over_run: more.takes_over,

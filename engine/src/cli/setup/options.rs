@@ -210,6 +210,15 @@ pub(crate) struct ConnectionOptions {
     pub(crate) verbose: u8,
 }
 
+/// Options that decide how a plan is made.
+#[derive(Debug, Args, Clone, Default)]
+pub(crate) struct PlanningOptions {
+    /// While planning, run commands with `changed_when: false` in a read-only sandbox, and read the
+    /// packages that would be installed [env: ENGINE_OBSERVE]
+    #[arg(long)]
+    pub(crate) observe: bool,
+}
+
 /// Options that restrict a run to specific hosts or resources.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct TargetOptions {

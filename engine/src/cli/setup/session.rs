@@ -425,6 +425,16 @@ impl Session {
         Ok(())
     }
 
+    /// Returns true if plans observe commands and packages.
+    pub(crate) fn observes(&self) -> bool {
+        self.run_options.observes
+    }
+
+    /// Sets whether plans observe commands and packages.
+    pub(crate) fn set_observes(&mut self, observes: bool) {
+        self.run_options.observes = observes;
+    }
+
     /// Makes the next run resume the project's last interrupted run.
     pub(crate) fn enable_resume(&mut self) {
         self.run_options.resumes = true;

@@ -192,6 +192,7 @@ impl From<messages::Request> for Request {
             redacted_content: request.covered,
             placeholder_cause: request.gaps,
             is_before_any_change: request.first,
+            observes: false,
             is_result_unused: request.unseen,
             queue_position: request.turn,
             access_backup_id: request.access,

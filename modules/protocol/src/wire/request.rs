@@ -84,6 +84,9 @@ pub struct Request {
     /// in the apply.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_before_any_change: bool,
+    /// In a plan: true if the agent may look instead of guessing (`--observe`).
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub observes: bool,
     /// True if only the changes are used, not the return values, so expensive values may be
     /// omitted.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -244,6 +247,7 @@ impl Request {
             redacted_content: None,
             placeholder_cause: None,
             is_before_any_change: false,
+            observes: false,
             is_result_unused: false,
             queue_position: None,
             access_backup_id: None,

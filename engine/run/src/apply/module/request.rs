@@ -158,6 +158,7 @@ pub(crate) async fn send_with_journal_step(
         task_id: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
         is_before_any_change: !ctx.run.mode.is_apply()
             && ctx.run.progress.has_no_possible_effects(),
+        observes: ctx.run.options.observes && ctx.run.mode.predicts_apply(),
         environment,
         directory: working_directory(ctx, target),
         timeout_seconds: timeout,

@@ -107,6 +107,9 @@ pub struct RunOptions {
     /// `--lockstep`: turns off speculation, batching and caching, and puts a barrier after every
     /// task.
     pub disables_optimizations: bool,
+    /// `--observe`: a plan runs the commands that are declared to change nothing, in a sandbox, and
+    /// reads the packages that it would install.
+    pub observes: bool,
     /// The saved plan being applied.
     pub saved_plan: Option<ReviewedPlan>,
     /// The command that another controller would use to take over the run, if takeover is allowed.
