@@ -2,6 +2,7 @@
 //! was compared with, and the verdicts of rules.
 
 use crate::PlannedResult;
+use crate::calls::{Grant, HostCalls};
 use crate::rules::{ChangeClass, Verdict};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -27,6 +28,11 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_observed: bool,
+    /// The reviewed calls. `None` in plans from releases that recorded only the subject of an
+    /// unknown task, and in plans that cannot be applied.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub calls: Option<Vec<HostCalls>>,
     /// The revision that the planned one was compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base: Option<Base>,
@@ -133,6 +139,16 @@ impl Annotations {
             || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
         serde_json::from_slice(&bytes)
             .map_err(|e| Box::new(corrupt_plan_error().note(e.to_string())))
+    }
+
+    /// Returns the statement of what an apply may change beyond the listed changes, if anything.
+    #[doc(hidden)]
+    pub fn allowance(&self) -> Option<&'static str> {
+        let mut calls = self.calls.iter().flatten();
+        calls.any(|entry| entry.call.grant == Grant::DeclaredState).then_some(
+            "After a command, package, service or Python module, later tasks may also restore what \
+             they declare, but remove nothing else. `--strict` forbids that.",
+        )
     }
 
     /// Returns true if a rule has rejected the plan.

@@ -7,9 +7,10 @@ mod precheck;
 mod tampering;
 mod task_review;
 
+use super::calls::CallIndex;
 use super::{Plan, PlannedPlay, PlannedResult, PlannedTask};
 pub use guard::Confirm;
-pub use guard::{Guard, GuardedRun};
+pub use guard::{AllowanceUse, CallStatus, Guard, GuardedRun};
 use indexmap::IndexMap;
 use loader::Vintage;
 use protocol::model::format1;
@@ -140,18 +141,36 @@ pub struct Comparison {
 impl Comparison {
     /// Returns the differences between the saved and the new plan of a host.
     pub fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
+        self.deviations_with_calls((saved, None), (new, &CallIndex::default()), host)
+    }
+
+    /// Like `deviations`, and also compares the plans' calls if the saved one records them.
+    #[doc(hidden)]
+    pub fn deviations_with_calls(
+        self,
+        (saved, saved_calls): (&Plan, Option<&CallIndex>),
+        (new, new_calls): (&Plan, &CallIndex),
+        host: &str,
+    ) -> Vec<Deviation> {
         let Comparison { resumes, compares_text, is_legacy } = self;
-        compare_host(
-            saved,
-            new,
-            host,
-            Rules {
-                requires_all_changes: !resumes,
-                checks_displayed_text: compares_text,
-                is_partly_known: false,
-                vintage: if is_legacy { Vintage::Legacy } else { Vintage::Current },
-            },
-        )
+        let rules = Rules {
+            requires_all_changes: !resumes,
+            checks_displayed_text: compares_text,
+            is_partly_known: false,
+            vintage: Vintage::of(!is_legacy, saved_calls.is_some()),
+        };
+        let mut deviations = compare_host(saved, new, host, rules);
+        // A differing change is the more helpful message.
+        if let Some(saved_calls) = saved_calls.filter(|_| deviations.is_empty()) {
+            let changed = saved_calls.changed_tasks(new_calls, host);
+            let tasks = new.host_results(host).map(|(task, _)| task);
+            for task in tasks.filter(|task| changed.binary_search(&&*task.path).is_ok()) {
+                let (what, expected, found) = difference::other_arguments();
+                deviations.push(deviation(host, task, what, expected, found));
+            }
+            deviations.dedup();
+        }
+        deviations
     }
 }
 

@@ -23,6 +23,10 @@ struct FileEdit {
 impl FileEdits {
     /// Records a task's changes on a host.
     pub(super) fn record(&mut self, task: &Arc<TaskInfo>, host: &str, result: &TaskResult) {
+        // Conditional tasks may exclude each other.
+        if result.status == crate::event::Status::Unknown {
+            return;
+        }
         let host = result.delegate.as_deref().unwrap_or(host);
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
             if let Some((before, after)) = content_hashes(change) {

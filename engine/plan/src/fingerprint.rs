@@ -10,8 +10,10 @@ use language::files::checkout;
 use protocol::change::{Change, Field};
 use protocol::model::format1::minimum_version;
 use protocol::model::kind::Kind;
+use protocol::model::planned;
 use protocol::value::Value;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -114,6 +116,21 @@ impl Fingerprinter {
                 .collect()
         };
         changes.iter().map(fingerprint_fields).collect()
+    }
+
+    /// Returns the fingerprints of a text as it is, and without the path of the clone.
+    pub(crate) fn fingerprint_text(&self, text: &str, is_secret: bool) -> planned::Fingerprint {
+        let hash = |text: &str| self.fingerprint_value(&Value::str(text), is_secret);
+        let portable = self.portable_text(text);
+        let portable = (portable != text).then(|| hash(&portable));
+        planned::Fingerprint { exact: hash(text), portable }
+    }
+
+    /// Returns a text with a placeholder for the path of the clone.
+    pub(crate) fn portable_text<'t>(&self, text: &'t str) -> Cow<'t, str> {
+        self.root.as_deref().map_or(Cow::Borrowed(text), |root| {
+            checkout::replace_directory_path(text, root, checkout::CHECKOUT_PLACEHOLDER)
+        })
     }
 
     /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it contains a

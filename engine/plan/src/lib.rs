@@ -7,6 +7,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod annotations;
+pub mod calls;
 pub mod compare;
 mod compat;
 mod conflicts;
@@ -232,7 +233,7 @@ impl PlannedChange {
         // set apart hosts that make the same change.
         self.fields.iter().filter(move |field| {
             field.name != compare::ARGUMENTS_FIELD
-                && Kind::of(&self.kind).old_value_matters(&field.name)
+                && !Kind::of(&self.kind).is_informational(&field.name)
                 && (field.name != "state" || !is_obvious_state(field))
         })
     }

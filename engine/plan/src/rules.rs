@@ -208,7 +208,8 @@ fn may_be_directory(row: &PlannedResult, change: &PlannedChange, protection: &Pr
         paths.any(|path| Path::new(path).starts_with(&change.name))
     };
     Kind::of(&change.kind) == Kind::File
-        && (row.is_unknown() || !was_examined && has_protected_content())
+        && !was_examined
+        && (row.is_unknown() || has_protected_content())
 }
 
 /// Describes a change as `remove file /etc/motd`.

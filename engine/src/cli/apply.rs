@@ -6,7 +6,9 @@ mod signals;
 use super::confirm::{self, ask_confirmation, confirm_plan};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
-use super::plan::{format_commit_line, run_exit_code, run_plan, without_repeated_failures};
+use super::plan::{
+    format_allowance, format_commit_line, run_exit_code, run_plan, without_repeated_failures,
+};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
 use super::saved::{self, ValidatedPlan};
 use super::setup::options::{
@@ -23,7 +25,8 @@ use language::files::checkout;
 use language::files::trust::distrust_reason;
 use plan::Recorder;
 use plan::annotations::Annotations;
-use plan::compare::{Deviation, Guard};
+use plan::calls::HostCalls;
+use plan::compare::{AllowanceUse, Deviation, Guard};
 use plan::event::{Observer, Observers};
 use plan::fingerprint::Fingerprinter;
 use plan::rules::ChangeClass;
@@ -179,7 +182,7 @@ impl Apply {
             self.diff || self.report.is_some(),
         )?;
         session.set_lock_timeout(self.lock_timeout);
-        session.set_observes(self.planning.observe || session.observes());
+        session.enable_planning_options(&self.planning);
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.to_settings())?;
         if let Some(run) = &self.take_over {
@@ -215,6 +218,9 @@ impl Apply {
                     ));
                     print(&format_commit_line(&extras));
                     let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
+                    if plan.totals().has_work() {
+                        print(&format_allowance(&annotations));
+                    }
                     Ok((plan, extras.unreported.unwrap_or_default(), annotations))
                 })?;
             if annotations.is_rejected() || run.is_rejected_by_rule() {
@@ -245,6 +251,7 @@ impl Apply {
                 plan,
                 unreported: Some(unreported),
                 approval: Approval::for_new_plan(should_confirm),
+                calls: annotations.calls,
                 fail_on: annotations.fail_on,
             });
         }
@@ -312,6 +319,7 @@ impl Apply {
             plan,
             unreported: Some(unreported),
             approval: Approval::for_new_plan(!self.yes),
+            calls: None,
             fail_on: Vec::new(),
         };
         self.apply_and_report(session, Some(reviewed), &[])
@@ -389,16 +397,24 @@ impl Apply {
             print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
             return Ok(self.report_rejection());
         }
-        let ValidatedPlan { saved, extras, plan, mut session, stale_hosts, undo } =
-            saved::load_and_validate(
-                path,
-                self.resume || self.take_over.is_some(),
-                self.require_all_hosts,
-                &self.hosts,
-                &self.playbook,
-                &self.connection,
-            )?;
+        let ValidatedPlan {
+            saved,
+            extras,
+            plan,
+            mut session,
+            stale_hosts,
+            unreachable_count,
+            undo,
+        } = saved::load_and_validate(
+            path,
+            self.resume || self.take_over.is_some(),
+            self.require_all_hosts,
+            &self.hosts,
+            &self.playbook,
+            &self.connection,
+        )?;
         session.set_lock_timeout(self.lock_timeout);
+        session.enable_planning_options(&self.planning);
         self.take_over.iter().for_each(|run| session.set_takeover(run));
         session.record_command_for_takeover();
         let prune = PruneOptions::from_saved(&saved.command).to_settings();
@@ -415,14 +431,21 @@ impl Apply {
             return Ok(self.report_rejection());
         }
         let hosts = saved.plan.hosts().len();
-        if self.check || stale_hosts.len() == hosts {
-            return Ok(if stale_hosts.is_empty() { EXIT_DONE } else { EXIT_STALE });
+        if self.check || stale_hosts.len() + unreachable_count == hosts {
+            return Ok(match (stale_hosts.len(), unreachable_count) {
+                (0, 0) => EXIT_DONE,
+                (0, _) => EXIT_UNREACHABLE,
+                _ => EXIT_STALE,
+            });
         }
         if self.needs_confirmation() {
             let summary = undo.as_ref().map(|(_, summary)| summary);
             print(&summary.map(undo::format_heading).unwrap_or_default());
             print(&(text::render(&plan, Paint::stdout()) + &format_commit_line(&extras)));
             print(&summary.map(undo::format_summary).unwrap_or_default());
+            if !session.is_strict() {
+                print(&format_allowance(&annotations));
+            }
             if !confirm_plan(
                 "Apply these changes?",
                 &plan,
@@ -448,6 +471,7 @@ impl Apply {
                 plan,
                 unreported,
                 approval: Approval::Saved,
+                calls: rechecked_annotations.calls,
                 fail_on: rechecked_annotations.fail_on,
             }),
             &stale_hosts,
@@ -480,17 +504,19 @@ impl Apply {
         let progress = Arc::new(ProgressDisplay::new(session.verbosity, false));
         let approval_and_fail_on =
             reviewed.as_ref().map(|reviewed| (reviewed.approval, reviewed.fail_on.clone()));
-        let guard = reviewed.map(|ApprovedPlan { plan, unreported, approval: consent, .. }| {
+        let guard = reviewed.map(|reviewed| {
+            let ApprovedPlan { plan, unreported, calls, approval: consent, fail_on } = reviewed;
+            // Hosts enforce the destructive classes. The others were only checked against the plan.
+            let is_strict = session.is_strict()
+                || fail_on.iter().any(|c| !matches!(c, ChangeClass::Remove | ChangeClass::Replace));
             let is_interactive = consent == Approval::Confirmed;
             if consent != Approval::Saved {
                 // These warnings were already shown with the plan.
                 progress.skip_warnings(&plan.warnings);
             }
-            Arc::new(Guard::enforcing(
-                plan,
-                unreported,
-                is_interactive.then(|| confirm::unplanned_change_prompt(progress.clone())),
-            ))
+            let confirm =
+                is_interactive.then(|| confirm::unplanned_change_prompt(progress.clone()));
+            Arc::new(Guard::enforcing(plan, unreported, confirm).with_calls(calls, is_strict))
         });
         let profiler = self.profile.profiler(session.opened_at);
         let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
@@ -544,6 +570,7 @@ impl Apply {
         {
             eprint(&format!("{unnecessary_tasks}\n"));
         }
+        guard.iter().for_each(|guard| report_allowance_uses(guard));
         if outcome.is_ok() || !run.progress.counts().is_empty() {
             eprint(&final_summary(&run, &progress));
         }
@@ -582,6 +609,8 @@ struct ApprovedPlan {
     plan: plan::Plan,
     /// `None` if the plan does not list unreported actions.
     unreported: Option<Vec<Unreported>>,
+    /// `None` if the plan does not record calls.
+    calls: Option<Vec<HostCalls>>,
     approval: Approval,
     /// `--fail-on`.
     fail_on: Vec<ChangeClass>,
@@ -602,6 +631,20 @@ impl Approval {
     /// Returns the approval of a plan that was just made, as opposed to a saved one.
     fn for_new_plan(is_confirmed: bool) -> Approval {
         if is_confirmed { Approval::Confirmed } else { Approval::Unconfirmed }
+    }
+}
+
+/// Prints each change that the plan allowed without listing it.
+fn report_allowance_uses(guard: &Guard) {
+    let uses = guard.allowance_uses();
+    if !uses.is_empty() {
+        eprint(
+            "Not in the plan, but needed after an earlier command, package, service or module:\n",
+        );
+    }
+    for AllowanceUse { host, task, change } in uses {
+        let line = format!("  {host}  {change}  # {task}");
+        eprint(&format!("{}\n", terminal::escape::escape_single_line(&line)));
     }
 }
 

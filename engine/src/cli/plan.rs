@@ -129,6 +129,7 @@ impl OutputOptions {
                     + &undo.map(undo::format_summary).unwrap_or_default()
                     + &format_commit_line(extras)
                     + &unreported::render_text(unreported, host_count, Paint::stdout())
+                    + &format_allowance(annotations)
                     + &text::render_verdicts(&annotations.verdicts, Paint::stdout())
             }
             Format::Json => saved.to_annotated_json(extras, annotations),
@@ -157,6 +158,11 @@ pub(super) fn format_commit_line(extras: &Extras) -> String {
         .unwrap_or_default()
 }
 
+/// Returns the line that states what an apply may change besides, or an empty string.
+pub(super) fn format_allowance(annotations: &Annotations) -> String {
+    annotations.allowance().map(|text| format!("{text}\n")).unwrap_or_default()
+}
+
 /// Returns a copy of the plan without failure reasons if stdout and stderr are merged, because
 /// stderr then repeats them in full. Returns `None` if the plan can be printed unchanged.
 pub(super) fn without_repeated_failures(plan: &plan::Plan) -> Option<plan::Plan> {
@@ -175,7 +181,7 @@ impl Plan {
     pub(super) fn run(&self) -> CommandResult {
         let revisions = self.base.as_deref().map(Revisions::find).transpose()?;
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
-        session.set_observes(self.planning.observe || session.observes());
+        session.enable_planning_options(&self.planning);
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.to_settings())?;
         let pending = MachineScope::for_session(&session)?

@@ -197,6 +197,7 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     let mut annotations = Annotations::default();
     annotations.names_delegates = true;
     annotations.is_observed = session.observes();
+    annotations.calls = session.take_calls();
     for group in inventory.groups.keys().filter(|group| *group != "all") {
         let mut hosts = inventory.hosts_of(group);
         hosts.retain(|host| planned.contains(host.as_str()));

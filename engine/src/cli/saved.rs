@@ -15,6 +15,7 @@ use language::files::{checkout, inputs};
 use language::vault::Vault;
 use plan::Recorder;
 use plan::annotations::{Annotations, UndoSummary};
+use plan::calls::CallIndex;
 use plan::compare::{Comparison, Deviation};
 use plan::fingerprint::Fingerprinter;
 use plan::saved::{ExtraVarsSource, Extras, FORMAT, PlanOptions, SavedPlan, VERSION};
@@ -211,6 +212,8 @@ pub(super) struct ValidatedPlan {
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale_hosts: Vec<String>,
+    /// The number of hosts that could be reached for the plan, but not now.
+    pub(super) unreachable_count: usize,
     /// For an undo plan: its scope, and a summary of what can no longer be reverted.
     pub(super) undo: Option<(Arc<UndoScope>, UndoSummary)>,
 }
@@ -278,7 +281,11 @@ pub(super) fn load_and_validate(
         Session::open(&hosts, &playbook, &connection, true)?
     };
     let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
+    // The new plan is only compared, so it need not record what tasks would be allowed.
+    let is_strict = session.is_strict();
+    session.set_strict(true);
     session.set_fingerprinter(fingerprinter);
+    session.set_strict(is_strict);
     session.set_observes(annotations.is_observed);
     if resumes {
         session.enable_resume();
@@ -311,15 +318,26 @@ pub(super) fn load_and_validate(
         let error = Diagnostic::new(Kind::Unreachable, format!("{host} {unreachable_reason}"));
         return Err(vec![error.note("nothing was changed; the plan can be applied later")]);
     }
+    let saved_hosts: indexmap::IndexSet<&str> = saved_plan.hosts().into_iter().collect();
     let all_hosts: indexmap::IndexSet<&str> =
-        saved_plan.hosts().into_iter().chain(plan.hosts()).collect();
+        saved_hosts.iter().copied().chain(plan.hosts()).collect();
     let mut stale_hosts = Vec::new();
     let comparison = Comparison {
         resumes,
         compares_text: !has_new_sensitive_variables,
         is_legacy: extras.unreported.is_none(),
     };
-    let find_deviations = |host| comparison.deviations(&saved_plan, &plan, host);
+    let saved_calls = annotations.calls.map(CallIndex::new);
+    let new_calls = CallIndex::new(session.take_calls().unwrap_or_default());
+    let find_deviations = |host| {
+        let saved = (&saved_plan, saved_calls.as_ref());
+        comparison.deviations_with_calls(saved, (&plan, &new_calls), host)
+    };
+    // The apply reports these hosts as it does without a plan, and `--resume` continues on them.
+    let (unreachable_hosts, all_hosts): (Vec<&str>, Vec<&str>) = all_hosts
+        .into_iter()
+        .partition(|host| saved_hosts.contains(host) && became_unreachable(host));
+    let unreachable_count = unreachable_hosts.len();
     let deviations_by_host: Vec<_> = all_hosts
         .into_iter()
         .map(|host| (host, find_deviations(host)))
@@ -349,7 +367,15 @@ pub(super) fn load_and_validate(
     }
     session.set_saved_plan(reviewed);
     let undo = scope.map(|scope| (scope.clone(), scope.take_summary()));
-    Ok(ValidatedPlan { session, stale_hosts, plan: saved_plan, saved, extras, undo })
+    Ok(ValidatedPlan {
+        session,
+        stale_hosts,
+        unreachable_count,
+        plan: saved_plan,
+        saved,
+        extras,
+        undo,
+    })
 }
 
 /// Writes a plan back to its file, unless the file has been removed or now contains another plan.

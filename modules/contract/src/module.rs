@@ -61,6 +61,12 @@ impl Module {
             {
                 match host.reason_failure_is_uncertain(&attempt) {
                     Some(why) => Err(ModuleError::Unknown(why)),
+                    None if host.is_failure_a_guess(&attempt) => {
+                        Err(ModuleError::Unknown(format!(
+                            "fails unless an earlier package or command prevents that: {}",
+                            failure.message
+                        )))
+                    }
                     None => Err(ModuleError::Failed(failure)),
                 }
             }

@@ -17,6 +17,7 @@ use package_archive::files_of_archive;
 pub(crate) use package_lists::{FileLists, dnf_cache_dir, is_dnf5, private_dnf_cache};
 pub(crate) use package_names::{MatchStrength, PackageName, ProvidingPackage};
 use protocol::change::{Change, PACKAGE_LISTS};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
@@ -192,21 +193,33 @@ impl Overlay {
         for path in after.unknown_content.into_keys() {
             self.unknown_content.entry(path).or_insert_with(|| description.to_owned());
         }
+        self.is_begun |= after.is_begun;
         for change in changes {
-            match change.kind.as_str() {
-                "file" | "directory" | "link" => drop(
+            match Kind::of(&change.kind) {
+                kind if kind.is_path() => drop(
                     self.unknown_content.insert(change.name.clone().into(), description.to_owned()),
                 ),
-                PACKAGE_LISTS => self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true)),
-                "user" | "group" => self.add_possible_creator(
+                Kind::PackageLists => {
+                    self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true))
+                }
+                Kind::User | Kind::Group => self.add_possible_creator(
                     description,
                     PossibleEffects::Account(change.name.clone()),
                 ),
-                "unit" => self.mark_changed_unit_unknown(change, description),
-                "command" => self.mark_stopped_units_unknown(&change.name, description),
+                Kind::Unit => self.mark_changed_unit_unknown(change, description),
+                Kind::Command => self.mark_stopped_units_unknown(&change.name, description),
                 // Its `PossibleCreator` was already added above.
-                "package" => {}
+                Kind::Package => {}
                 _ => self.add_possible_creator(description, PossibleEffects::Other),
+            }
+        }
+    }
+
+    /// Lets every planned action create anything, because its predicted effects are only a guess.
+    pub(crate) fn widen_possible_creators(&mut self) {
+        for creator in &mut self.possible_creators {
+            if matches!(creator.effects, PossibleEffects::Package(_) | PossibleEffects::Paths(_)) {
+                creator.effects = PossibleEffects::Anything;
             }
         }
     }
@@ -277,6 +290,15 @@ impl Overlay {
             likeliest_package(self.possible_creators.get(first_index..).unwrap_or_default(), &query)
         };
         let is_package = matches!(most_specific.effects, PossibleEffects::Package(_));
+        // Nothing indicates which of several packages brings a database or a server.
+        let is_package_creator =
+            |c: &&PossibleCreator| matches!(c.effects, PossibleEffects::Package(_));
+        if is_package
+            && matches!(object, HostObject::Other)
+            && self.possible_creators.iter().filter(is_package_creator).nth(1).is_some()
+        {
+            return Some("an earlier package");
+        }
         Some(
             &if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }
                 .description,

@@ -276,7 +276,7 @@ pub(super) fn process_messages(
                 continue;
             }
             ToAgent::PlanConditionalTask { request, description } => {
-                plan_conditional_task(find, &mut host, *request, &description);
+                plan_conditional_task(find, &mut host, *request, &description, None);
                 continue;
             }
             ToAgent::ClearHandlers(finished_handlers) => {

@@ -8,7 +8,7 @@ use contract::module::{Foresight, Module};
 use host::Host;
 use host::files::sync_new_files;
 use host::ledger::{ModuleRegistry, RunLog, TaskSecrets};
-use host::overlay::creators::{HostObject, PossibleEffects};
+use host::overlay::creators::HostObject;
 use host::processes::background;
 use host::processes::background::Job;
 use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
@@ -161,6 +161,9 @@ fn run_or_resume(
     let (id, live) = (request.id, request.is_live());
     if request.targets.is_some() {
         return run_if_targeted(find, host, request, timeout, records);
+    }
+    if let Some(description) = request.conditional_task.clone().filter(|_| !live) {
+        return plan_conditional_task(find, host, request, &description, timeout);
     }
     let Some(step) = request.step.clone() else {
         return execute_with_rollback_timer(find, host, request, timeout, records).0;
@@ -348,6 +351,7 @@ fn execute_request(
         is_result_unused,
         is_before_any_change,
         observes,
+        conditional_task,
         task_id,
         access_backup_id,
         placeholder_cause: unknown_source,
@@ -382,6 +386,7 @@ fn execute_request(
     if matches!(mode, Mode::Plan { .. } | Mode::Check { .. })
         && !is_declared_read_only
         && unknown_source.is_none()
+        && conditional_task.is_none()
         && matches!(operation, Operation::RunModule)
         && targets.is_none()
         && rollback_timer.is_none()
@@ -605,33 +610,43 @@ fn run_by_name(
     module.run_with_assumptions(host, |host| run_once(module, host, args))
 }
 
-/// Plans a task whose condition is unknown, and records in the overlay that what it would create
-/// may exist. `description` names it in messages.
+/// Plans a task as if it ran, and records in the overlay only that its changes are possible.
+/// `description` names the task in messages.
 pub(super) fn plan_conditional_task(
     find: ModuleLookup,
     host: &mut Host,
     request: Request,
     description: &str,
-) {
-    let pattern = request
-        .args
-        .get("name")
-        .and_then(Value::as_str)
-        .filter(|name| name.contains(UNKNOWN_PLACEHOLDER));
+    timeout: Option<Duration>,
+) -> Response {
+    let pattern =
+        request.args.get("name").and_then(Value::as_str).filter(|name| {
+            request.placeholder_cause.is_some() && name.contains(UNKNOWN_PLACEHOLDER)
+        });
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
     {
-        return host.overlay().mark_units_unknown(pattern, description);
+        host.overlay().mark_units_unknown(pattern, description);
+        let status = Status::Unknown("the name of the unit is unknown".into());
+        return Response { id: request.id, status, ..Response::default() };
     }
+    let destination = registry::destination_path(find(&request.module), &request.args);
     let before = host.overlay().clone();
-    host.begin_module_run(false, request.environment);
-    let result = run_module(find, host, &request.module, &request.args);
-    let changes = host.finish_module_run();
-    drop((host.take_warnings(), host.take_declared_resources()));
+    let request = Request { conditional_task: Some(description.to_owned()), ..request };
+    let (mut response, _) =
+        execute_request(find, host, request, timeout, &mut RunRecords::default());
     let after = std::mem::replace(host.overlay(), before);
-    match result {
-        Ok(_) => host.overlay().merge_uncertain(after, &changes, description),
-        Err(_) => host.overlay().add_possible_creator(description, PossibleEffects::Anything),
+    response.warnings.clear();
+    // The condition may exist to prevent this very failure.
+    if let Status::Failed(failure) = &response.status {
+        response.status = Status::Unknown(format!("currently fails: {}", failure.message));
     }
+    if matches!(response.status, Status::Unknown(_)) {
+        response.changes.clear();
+        host.mark_content_unknown(destination.as_deref(), description);
+    } else {
+        host.overlay().merge_uncertain(after, &response.changes, description);
+    }
+    response
 }
 
 /// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a

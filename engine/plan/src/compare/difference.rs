@@ -51,6 +51,16 @@ pub(super) fn edited_attribute(planned: &ResourceChange, name: &str) -> Differen
     (attribute_label(planned, name), "as shown".into(), found.into())
 }
 
+/// Describes a call whose arguments were not reviewed. They may be secret, so none is named.
+pub(super) fn other_arguments() -> Difference {
+    ("the task's arguments".into(), "those of the plan".into(), "others".into())
+}
+
+/// Describes a change in one line.
+pub(super) fn describe(change: &ResourceChange) -> String {
+    format!("{}: {}", label(change), summary(change))
+}
+
 const AS_DECLARED: &str = "as declared";
 
 fn of_mismatch(change: &ResourceChange, Mismatch { actual, reason }: &Mismatch<'_>) -> Difference {

@@ -1,12 +1,14 @@
 //! Enforces a reviewed plan during a run: looks up what each task may do, and records deviations.
 
-use super::difference::Difference;
+use super::difference::{self, Difference};
 use super::loader::Vintage;
 use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
+use crate::calls::{CallIndex, Grant, HostCalls, TaskCalls};
 use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
 use crate::{Plan, PlannedChange, PlannedResult, PlannedTask, record};
 use language::locks::lock;
+use protocol::model::kind::Kind;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -32,6 +34,11 @@ pub struct Guard {
     /// Actions that run without reporting a change, by host and task path. `None` if the plan does
     /// not list them.
     unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
+    /// `None` if the plan does not record calls.
+    calls: Option<CallIndex>,
+    /// True if no task may use a grant of its declared state.
+    is_strict: bool,
+    allowance_uses: Mutex<Vec<AllowanceUse>>,
     checks_before_change: bool,
     confirm: Option<Confirm>,
     /// The name of the current play.
@@ -45,6 +52,8 @@ pub struct Guard {
 #[derive(Default)]
 struct HostState {
     has_deviated: bool,
+    /// True once a task has made a change that the plan only allows. It may notify handlers.
+    has_used_allowance: bool,
     /// Path prefixes of the tasks of includes that the plan shows as known after apply.
     unknown_includes: Vec<String>,
     /// Planned changes of tasks that failed and were ignored or rescued.
@@ -53,6 +62,28 @@ struct HostState {
     completed_handler_runs: HashSet<Position>,
     /// The reviews of running tasks by step ID. All items of a loop share one review.
     running: HashMap<u32, Arc<TaskReview>>,
+}
+
+/// A change that the plan did not list, but allowed.
+#[derive(Debug, Clone)]
+pub struct AllowanceUse {
+    /// The host.
+    pub host: String,
+    /// The task: `name (file:line)`.
+    pub task: String,
+    /// The resource, and what happens to it.
+    pub change: String,
+}
+
+/// How the call that wants to make a change compares with the plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CallStatus {
+    /// The call was reviewed.
+    Granted(Grant),
+    /// The plan restricts only the task's changes.
+    NotRecorded,
+    /// The task runs a command, and the plan has other arguments for it.
+    Differs,
 }
 
 /// A run that applies a saved plan under a [`Guard`].
@@ -87,6 +118,9 @@ impl Guard {
             tasks,
             by_path,
             unreported: None,
+            calls: None,
+            is_strict: false,
+            allowance_uses: Mutex::default(),
             checks_before_change: false,
             confirm: None,
             current_play: Mutex::default(),
@@ -118,6 +152,20 @@ impl Guard {
             confirm,
             ..Guard::new(saved)
         }
+    }
+
+    /// Holds each task to the plan's calls. With `is_strict`, no task may make a change that the
+    /// plan does not list merely because it follows a command.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_calls(self, calls: Option<Vec<HostCalls>>, is_strict: bool) -> Guard {
+        Guard { calls: calls.map(CallIndex::new), is_strict, ..self }
+    }
+
+    /// Returns the changes that were made although the plan did not list them.
+    #[doc(hidden)]
+    pub fn allowance_uses(&self) -> Vec<AllowanceUse> {
+        lock(&self.allowance_uses).clone()
     }
 
     /// Returns the saved plan that the run is checked against.
@@ -152,19 +200,29 @@ impl Guard {
             if state.unknown_includes.iter().any(|prefix| task.path.starts_with(prefix)) {
                 TaskReview::unrestricted()
             } else {
-                let rows = self
+                let rows: Vec<&PlannedResult> = self
                     .planned_rows(task, host)
                     .filter(|(position, _)| !state.completed_handler_runs.contains(position))
-                    .map(|(_, row)| row);
+                    .map(|(_, row)| row)
+                    .collect();
                 let unreported = self
                     .unreported
                     .as_ref()
-                    .and_then(|actions| actions.get(&(host.to_owned(), task.path.to_string())));
+                    .and_then(|actions| actions.get(&(host.to_owned(), task.path.to_string())))
+                    .map_or(&[][..], Vec::as_slice);
+                // An edited file must not grant more than it displays.
+                let shows_arguments = rows.iter().any(|row| row.is_unknown())
+                    || unreported.iter().any(|action| action.unknown);
+                let highest = if shows_arguments { Grant::Arguments } else { Grant::DeclaredState };
+                let calls = (self.calls.as_ref()).map_or_else(TaskCalls::default, |calls| {
+                    calls.of_task(host, &task.path, highest)
+                });
                 TaskReview::new(
-                    rows,
-                    unreported.map_or(&[], Vec::as_slice),
+                    rows.into_iter(),
+                    unreported,
                     &state.unapplied_changes,
-                    if self.unreported.is_none() { Vintage::Legacy } else { Vintage::Current },
+                    calls,
+                    Vintage::of(self.unreported.is_some(), self.calls.is_some()),
                 )
             },
         );
@@ -174,12 +232,32 @@ impl Guard {
 
     /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
     /// user does not confirm them, records the deviation and stops the host.
-    pub async fn approve(&self, task: &TaskInfo, host: &str, mut found: PlannedResult) -> bool {
+    pub async fn approve(&self, task: &TaskInfo, host: &str, found: PlannedResult) -> bool {
+        self.approve_call(task, host, found, CallStatus::NotRecorded).await
+    }
+
+    /// Like `approve`, for changes whose call has been compared with the plan.
+    #[doc(hidden)]
+    pub async fn approve_call(
+        &self,
+        task: &TaskInfo,
+        host: &str,
+        mut found: PlannedResult,
+        call: CallStatus,
+    ) -> bool {
         if self.has_stopped(host) {
             return false;
         }
-        let differences = self.retain_unreviewed(task, host, &mut found);
-        if differences.is_empty() {
+        let mut unreviewed = found.clone();
+        let mut differences = self.retain_unreviewed(task, host, &mut unreviewed);
+        if !differences.is_empty() {
+            found = unreviewed;
+        } else if call == CallStatus::Differs {
+            differences.push(difference::other_arguments());
+        } else {
+            return true;
+        }
+        if self.use_allowance(task, host, &found.changes, call) {
             return true;
         }
         tracing::debug!(
@@ -199,6 +277,44 @@ impl Guard {
         }
         self.stop_host(task, host, differences);
         false
+    }
+
+    /// Returns true, and records the changes, if the task may make them although they are not listed.
+    fn use_allowance(
+        &self,
+        task: &TaskInfo,
+        host: &str,
+        changes: &[PlannedChange],
+        call: CallStatus,
+    ) -> bool {
+        let review = self.task_review(task, host);
+        let mut hosts = lock(&self.hosts);
+        let state = hosts.entry(host.to_owned()).or_default();
+        let is_granted = match call {
+            CallStatus::Granted(grant) if grant >= Grant::DeclaredState => true,
+            // The plan did not reach a handler that only an unlisted change notifies.
+            CallStatus::Granted(_) => task.handler && state.has_used_allowance,
+            CallStatus::NotRecorded | CallStatus::Differs => {
+                task.handler && state.has_used_allowance && review.calls().highest_grant().is_none()
+            }
+        };
+        if self.is_strict
+            || !is_granted
+            || changes.iter().any(|change| review.is_unlisted_destruction(change))
+        {
+            return false;
+        }
+        tracing::debug!(host, changes = changes.len(), "the plan allows unlisted changes");
+        state.has_used_allowance = true;
+        let changes = changes.iter().map(|change| Vintage::Current.load_change(change));
+        // This stands for a dry run that failed. The real changes follow.
+        let changes = changes.filter(|change| change.resource.kind() != Kind::Task);
+        lock(&self.allowance_uses).extend(changes.map(|change| AllowanceUse {
+            host: host.to_owned(),
+            task: format!("{} ({})", task.name, task.place),
+            change: difference::describe(&change),
+        }));
+        true
     }
 
     /// Removes the reviewed changes from `found`, and returns how the others differ from the plan.

@@ -13,15 +13,26 @@ use protocol::model::resource::ResourceId;
 /// Which releases write a plan.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Vintage {
-    /// Releases that list unreported actions.
+    /// Releases that record calls.
     #[default]
     Current,
-    /// Earlier releases. They did not record the arguments of external modules, and treated some
-    /// values as known which are now known only after apply.
+    /// Releases that record only the subject of an unknown task, and let it do anything to that.
+    SubjectsOnly,
+    /// Releases that did not list unreported actions either. They did not record the arguments of
+    /// external modules, and treated some values as known which are now known only after apply.
     Legacy,
 }
 
 impl Vintage {
+    /// Returns the vintage of a plan from what it records.
+    pub(super) fn of(lists_unreported: bool, records_calls: bool) -> Vintage {
+        match (lists_unreported, records_calls) {
+            (false, _) => Vintage::Legacy,
+            (true, false) => Vintage::SubjectsOnly,
+            (true, true) => Vintage::Current,
+        }
+    }
+
     /// Converts a change. A new plan is always `Current`.
     pub(super) fn load_change(self, change: &PlannedChange) -> ResourceChange {
         let resource = ResourceId::named(&change.kind, &*change.name);

@@ -7,6 +7,7 @@ use super::difference::{self, Difference};
 use super::loader::Vintage;
 use super::{Rules, tampering};
 use crate::{PlannedChange, PlannedResult};
+use protocol::change::Action;
 use protocol::model::permit::{Verdict, check};
 use protocol::model::planned::{Attribute, ResourceChange};
 use std::collections::VecDeque;
@@ -22,18 +23,28 @@ struct Loaded<'p> {
 pub(super) fn differences(
     expected: Option<&PlannedResult>,
     found: &PlannedResult,
-    rules: Rules,
+    mut rules: Rules,
     unapplied_changes: &[ResourceChange],
 ) -> Vec<Difference> {
     if expected.is_some_and(PlannedResult::is_unknown) {
-        return Vec::new();
-    }
-    if found.is_unknown() {
-        if rules.vintage == Vintage::Legacy {
+        if rules.vintage != Vintage::Current {
             return Vec::new();
         }
-        let reason = format!("{} (known after apply)", found.reason.as_deref().unwrap_or_default());
-        return vec![("what the task depends on".into(), "known".into(), reason)];
+        // The task may turn out to do less or more. Each change is checked before it is made.
+        rules = Rules { requires_all_changes: false, is_partly_known: true, ..rules };
+    } else if found.is_unknown() {
+        // Earlier releases did not plan the plays that a host may join.
+        if rules.vintage == Vintage::Legacy
+            || rules.vintage == Vintage::SubjectsOnly && expected.is_none()
+        {
+            return Vec::new();
+        }
+        let is_conditional_change = |change: &PlannedChange| change.action != Action::Run;
+        if expected.is_some() || !found.changes.iter().any(is_conditional_change) {
+            let reason = found.reason.as_deref().unwrap_or_default();
+            let reason = format!("{reason} (known after apply)");
+            return vec![("what the task depends on".into(), "known".into(), reason)];
+        }
     }
     let planned: Vec<_> = expected.into_iter().flat_map(|row| load(row, rules.vintage)).collect();
     // Use a queue, because the changes are usually in the same order.
@@ -41,20 +52,23 @@ pub(super) fn differences(
     // A newer version may no longer depend on a planned package.
     let may_drop_packages = planned.iter().any(|planned| planned.change.has_open_version())
         && unmatched.iter().any(|found| found.change.installs_package());
+    let may_be_unnecessary = |planned: &ResourceChange| {
+        planned.is_unknown_before()
+            || planned.starts_from_passing_state()
+            || may_drop_packages && planned.installs_package()
+    };
     let mut differences = Vec::new();
     for planned in &planned {
         let index = unmatched.iter().position(|found| corresponds(planned, &found.change));
         if let Some(found) = index.and_then(|index| unmatched.remove(index)) {
             differences.extend(pair_differences(planned, &found, rules));
-        } else if rules.requires_all_changes
-            && !planned.change.is_unknown_before()
-            && !(may_drop_packages && planned.change.installs_package())
-        {
+        } else if rules.requires_all_changes && !may_be_unnecessary(&planned.change) {
             differences.push(difference::missing_change(&planned.change));
         }
     }
     let is_allowed = |found: &ResourceChange| {
         rules.is_partly_known
+            || found.is_refresh()
             || planned
                 .iter()
                 .any(|planned| matches!(check(&planned.change, found), Verdict::Implied))
@@ -80,7 +94,7 @@ fn corresponds(Loaded { stored, change: planned }: &Loaded<'_>, found: &Resource
     // A unit has one change per attribute, and some of them may not be needed.
     !planned.is_unknown_before()
         || stored.fields.is_empty()
-        || planned.action == protocol::change::Action::Delete && found.action == planned.action
+        || planned.action == Action::Delete && found.action == planned.action
         || found.attributes.iter().any(|attribute| planned.attribute(&attribute.name).is_some())
 }
 
@@ -107,9 +121,14 @@ fn pair_differences(planned: &Loaded<'_>, found: &Loaded<'_>, rules: Rules) -> V
     let mut differences = difference::of_verdict(&planned.change, &found.change, &verdict);
     let kind = planned.change.resource.kind();
     let fields = planned.stored.fields.iter().zip(&planned.change.attributes);
-    for (field, attribute) in fields.filter(|(field, _)| kind.old_value_matters(&field.name)) {
+    for (field, attribute) in fields.filter(|(field, _)| !kind.is_informational(&field.name)) {
         let mut found_fields = found.stored.fields.iter().zip(&found.change.attributes);
-        match found_fields.find(|(other, _)| other.name == field.name) {
+        let found_field = found_fields.find(|(other, _)| other.name == field.name);
+        let mut attributes = std::iter::once(attribute).chain(found_field.map(|(_, found)| found));
+        if attributes.any(|attribute| attribute.has_passing_old_value(kind)) {
+            continue;
+        }
+        match found_field {
             None if rules.requires_all_changes && attribute.before.is_complete() => {
                 differences.push(difference::missing_attribute(&planned.change, attribute));
             }

@@ -2,13 +2,17 @@
 
 use super::difference::{self, Difference};
 use super::loader::{Vintage, load_unreported};
+use crate::calls::TaskCalls;
 use crate::unreported::UnreportedAction;
 use crate::{PlannedChange, PlannedResult};
 use protocol::model::format1::read_text;
 use protocol::model::permit::Verdict;
 use protocol::model::planned::{Certainty, ResourceChange};
+use protocol::model::resource::ResourceId;
 use protocol::model::task_permit::TaskPermit;
 use protocol::model::text::Text;
+use protocol::protection::Destruction;
+use std::collections::HashMap;
 
 /// The attribute of a planned change that holds the arguments of an external module.
 pub const ARGUMENTS_FIELD: &str = "module arguments";
@@ -17,8 +21,10 @@ pub const ARGUMENTS_FIELD: &str = "module arguments";
 #[derive(Default)]
 pub struct TaskReview {
     permit: TaskPermit,
-    /// The subjects that the task may act on if the plan shows it as known after apply. `None`
-    /// matches anything.
+    calls: TaskCalls,
+    /// The resources that the plan shows as destroyed, and how.
+    destructions: HashMap<ResourceId, Destruction>,
+    /// The subjects to which the task may do anything. `None` matches any subject.
     unknown_subjects: Vec<Option<Text>>,
     vintage: Vintage,
 }
@@ -30,27 +36,30 @@ impl TaskReview {
         rows: impl Iterator<Item = &'a PlannedResult>,
         unreported: &[UnreportedAction],
         inherited: &[PlannedChange],
+        calls: TaskCalls,
         vintage: Vintage,
     ) -> TaskReview {
         let subject = |name: &str| (!name.is_empty()).then(|| read_text(name.trim()));
         let mut changes: Vec<_> =
             inherited.iter().map(|change| vintage.load_change(change)).collect();
-        let mut unknown_subjects = Vec::new();
+        let (mut unknown_subjects, mut destructions) = (Vec::new(), HashMap::new());
         for row in rows {
             changes.extend(row.changes.iter().map(|change| vintage.load_change(change)));
-            if vintage.is_unknown(row) {
+            destructions.extend(row.changes.iter().filter_map(destruction_of));
+            if vintage != Vintage::Current && vintage.is_unknown(row) {
                 unknown_subjects.extend(row.changes.is_empty().then_some(None));
                 unknown_subjects.extend(row.changes.iter().map(|change| subject(&change.name)));
             }
         }
         for action in unreported {
-            if action.unknown {
-                unknown_subjects.push(subject(&action.name));
-            } else {
+            if !action.unknown {
                 changes.push(load_unreported(action));
+            } else if vintage != Vintage::Current {
+                unknown_subjects.push(subject(&action.name));
             }
         }
-        TaskReview { permit: TaskPermit::new(changes), unknown_subjects, vintage }
+        let permit = TaskPermit::new(changes);
+        TaskReview { permit, calls, destructions, unknown_subjects, vintage }
     }
 
     /// Returns the review of a task that may do anything: one from an include that the plan shows
@@ -65,8 +74,20 @@ impl TaskReview {
         &self.permit
     }
 
-    /// Returns true if the plan shows the task as known after apply for this subject: a path, a
-    /// name or a command line.
+    /// Returns the task's reviewed calls.
+    #[doc(hidden)]
+    pub fn calls(&self) -> &TaskCalls {
+        &self.calls
+    }
+
+    /// Returns true if a change destroys a resource in a way that the plan does not show.
+    pub(super) fn is_unlisted_destruction(&self, change: &PlannedChange) -> bool {
+        destruction_of(change)
+            .is_some_and(|(resource, how)| self.destructions.get(&resource) != Some(&how))
+    }
+
+    /// Returns true if the task may do anything to this subject (a path, a name or a command line),
+    /// because it comes from an unknown file, or because the plan recorded no calls.
     pub fn allows_subject(&self, subject: &str) -> bool {
         let matches = |pattern: &Text| pattern.matches(subject.trim());
         self.unknown_subjects.iter().any(|pattern| pattern.as_ref().is_none_or(matches))
@@ -101,7 +122,7 @@ impl TaskReview {
     /// the change is permitted.
     pub(super) fn differences(&self, found: &PlannedChange) -> Vec<Difference> {
         let actual = Vintage::Current.load_change(found);
-        if self.permit.permits(&actual) {
+        if actual.is_refresh() || self.permit.permits(&actual) {
             return Vec::new();
         }
         self.permit
@@ -111,4 +132,8 @@ impl TaskReview {
             .min_by_key(Vec::len)
             .unwrap_or_else(|| vec![difference::unplanned_change(&actual)])
     }
+}
+
+fn destruction_of(change: &PlannedChange) -> Option<(ResourceId, Destruction)> {
+    Some((ResourceId::named(&change.kind, &*change.name), change.destruction()?))
 }

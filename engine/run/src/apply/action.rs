@@ -22,7 +22,8 @@ use crate::apply::module::request::throttle_semaphore;
 use crate::apply::module::rules::refuse_without_plan;
 use crate::apply::module::target::with_delegated_vars;
 use crate::apply::module::{
-    background, external, run_module, run_with_content, subject, unknown_arguments_result,
+    background, external, placeholder, run_module, run_with_content, subject,
+    unknown_arguments_result,
 };
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::output_limit::limit_output_lines;
@@ -63,8 +64,12 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
     // A result can be unknown only in a plan, or if `--target` skips some tasks.
     let may_be_unknown = !ctx.run.mode.is_apply() || !ctx.run.options.targets.is_empty();
-    // The subject is what the task acts on, such as a path. It labels an unknown result.
-    let subject_argument = may_be_unknown.then(|| subject::only_subject_argument(&args));
+    let may_change_host = subject::module_may_change_host(name);
+    let args_to_show = (may_be_unknown && may_change_host).then(|| args.clone());
+    if may_change_host {
+        ctx.begin_call(scope, name, &args);
+        content::mark_unknown_in_call(name);
+    }
     let snapshot_key = ctx
         .run
         .options
@@ -84,8 +89,8 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     } else {
         dispatch(ctx, scope, &module_name, args).await
     };
-    if let Some(argument) = subject_argument {
-        result = result.map(|result| subject::add_if_unknown(ctx, scope, name, &argument, result));
+    if let Some(args) = args_to_show {
+        result = result.map(|result| placeholder::add_if_unknown(ctx, scope, name, &args, result));
     }
     // Needed here too, because `async_status` forwards a module's result, which may hold secrets.
     result.iter_mut().for_each(|result| external::register_secrets(ctx, result));
@@ -127,8 +132,8 @@ pub(crate) async fn dispatch(
         "set_fact" => facts::set_fact(ctx, scope, args),
         "include_vars" => include_vars::include_vars(ctx, scope, &args),
         "validate_argument_spec" => argument_spec::validate(ctx, scope, &args),
-        "add_host" => add_host::add_host(ctx, args),
-        "group_by" => add_host::group_by(ctx, &args),
+        "add_host" => add_host::add_host(ctx, scope, args),
+        "group_by" => add_host::group_by(ctx, scope, &args),
         "set_stats" => set_stats::set_stats(ctx, &args),
         "pause" => pause::pause(ctx, &args).await,
         "raw" => Box::pin(raw::raw(ctx, scope, &args)).await,
@@ -140,6 +145,7 @@ pub(crate) async fn dispatch(
                     Ok(unknown_arguments_result(ctx, scope, name, &args, &cause).await)
                 }
                 Ok(content::ModuleCall::Ready { module, args, display }) => {
+                    content::add_to_call(&args, &display);
                     run_with_content(ctx, scope, &module, args, display).await
                 }
                 Ok(content::ModuleCall::MissingTemplate(error)) => {

@@ -1,5 +1,6 @@
 //! The execution context of one task on one host.
 
+pub(crate) mod calls;
 pub(crate) mod handlers;
 pub(crate) mod keywords;
 mod ledger;

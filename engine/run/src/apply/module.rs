@@ -8,6 +8,7 @@ pub(crate) mod controller_files;
 pub(crate) mod environment;
 pub(crate) mod external;
 pub(crate) mod journal;
+pub(crate) mod placeholder;
 pub(crate) mod request;
 pub(crate) mod revert_after;
 pub(crate) mod rules;
@@ -329,6 +330,7 @@ pub(crate) async fn mark_changes_unknown(
             .is_some_and(|definition| modules::registry::stops_unit(definition.name, args));
         let partial_argument_names: &[&str] =
             if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
+        let placeholder_cause = args.values().find_map(Value::first_unknown).map(str::to_owned);
         let args =
             without_executing(|| with_placeholders_for(ctx, scope, args, partial_argument_names))
                 .map(|partial_call| partial_call.args);
@@ -340,8 +342,10 @@ pub(crate) async fn mark_changes_unknown(
                 let args =
                     args.into_iter().map(|(name, value)| (name, value.reveal_deep())).collect();
                 let module = unambiguous_name(definition);
-                let request =
-                    Request::for_module(0, &module, args, Mode::PLAN, Permission::ReadOnly);
+                let request = Request {
+                    placeholder_cause,
+                    ..Request::for_module(0, &module, args, Mode::PLAN, Permission::ReadOnly)
+                };
                 record_uncertain_task(&ctx.run.remotes, connection, user, Box::new(request), origin)
                     .await
             }

@@ -13,6 +13,7 @@ use language::diagnostic::{Diagnostic, Kind};
 use language::unstable::url_passwords;
 use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
+use plan::calls::{Call, Grant};
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind as ResourceKind;
@@ -51,6 +52,8 @@ pub(crate) struct TaskOutcome {
     pub(crate) changes: Vec<Change>,
     /// Actions that the task performs without reporting a change.
     pub(crate) unreported: Vec<UnreportedChange>,
+    /// In a plan that will be applied, the task's calls.
+    pub(crate) calls: Vec<PlannedCall>,
     /// False if it is unknown at plan time whether the task runs.
     pub(crate) is_certain_to_run: bool,
     pub(crate) warnings: Vec<String>,
@@ -79,6 +82,15 @@ pub(crate) struct UnreportedChange {
     pub(crate) delegate: Option<String>,
 }
 
+/// A call that a plan makes for a task or loop item.
+#[derive(Debug, Clone)]
+pub(crate) struct PlannedCall {
+    pub(crate) call: Call,
+    /// What the call is granted whatever precedes it. `None` if its listed changes say it all.
+    pub(crate) grant: Option<Grant>,
+    pub(crate) delegate: Option<String>,
+}
+
 /// The return key that an action sets if even the keys of its result are unknown at plan time.
 pub(crate) const UNKNOWN_RESULT: &str = host::processes::check_mode::UNKNOWN_RESULT_KEY;
 
@@ -102,6 +114,7 @@ impl TaskOutcome {
             possibly_set_variables: Vec::new(),
             changes: Vec::new(),
             unreported: Vec::new(),
+            calls: Vec::new(),
             is_certain_to_run: true,
             warnings: Vec::new(),
             message: None,
@@ -330,6 +343,7 @@ impl TaskOutcome {
             possibly_set_variables: Vec::new(),
             changes,
             unreported: Vec::new(),
+            calls: Vec::new(),
             is_certain_to_run: true,
             warnings,
             message,

@@ -4,6 +4,7 @@ pub(crate) mod handlers;
 pub(crate) mod hosts;
 pub(crate) mod include;
 pub(crate) mod order;
+mod possible_hosts;
 pub(crate) mod steps;
 
 use crate::apply::module::rules::needs_plan;
@@ -158,7 +159,21 @@ pub(crate) async fn run(
     occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(), Vec<Diagnostic>> {
-    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, occurrence, dir)?;
+    let play = prepare(run, occurrence, dir)?;
+    let Some(certain) = possible_hosts::assume(run, &play.pattern, &occurrence.play.hosts) else {
+        return run_selected(run, occurrence, dir, play).await;
+    };
+    let result = run_selected(run, occurrence, dir, prepare(run, occurrence, dir)?).await;
+    run.inventory.retract(&run.fleet, certain);
+    result
+}
+
+async fn run_selected(
+    run: &Arc<Run>,
+    occurrence: &PlayOccurrence,
+    dir: &Path,
+    SelectedPlay { name, pattern, vars, hosts, scope }: SelectedPlay,
+) -> Result<(), Vec<Diagnostic>> {
     run.package_tasks.begin_play();
     check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
     offline::begin_play(run, &name, &hosts, dir, &occurrence.play.place);

@@ -1,6 +1,7 @@
 //! Runs one task on one host: condition, loop, retries, result.
 
 mod check_mode_dependence;
+mod conditional;
 pub(crate) mod duration;
 mod failed_task;
 pub(crate) mod failure;
@@ -30,9 +31,10 @@ use language::template::Condition;
 use language::vault::Redaction;
 use language::yaml::Node;
 use offline::inspect::{self, Reachability};
-use plan::event::{Changed, Event, Notice, Status};
+use plan::event::{Changed, Event, Fingerprint, Notice, Status};
 use playbook::controller_actions::Trait;
 use playbook::{Task, controller_actions, short_name};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -153,6 +155,11 @@ async fn run_and_commit(
     } else if run.mode.predicts_apply() && !outcome.changes.is_empty() {
         run.progress.record_change_in_blocks(host, &step.context.sections);
     }
+    if run.mode.is_plan() {
+        let assigned = outcome.assignments.iter().map(|(name, _)| name);
+        let names = task.registered_names().chain(assigned);
+        run.progress.record_block_variables(host, &step.context.sections, names);
+    }
     let may_withdraw_notifications = run.mode.is_apply()
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
@@ -263,10 +270,8 @@ fn apply_outcome(
             (None, None) => ctx.notified_handlers(&ctx.scope),
         };
         // The change may already have happened by apply time, but it is planned like any other.
-        let is_planned = outcome
-            .changes
-            .iter()
-            .any(|change| !change.is_certain() && !change.edit_may_match_nothing());
+        let is_planned = outcome.is_certain_to_run
+            && outcome.changes.iter().any(|c| !c.is_certain() && !c.edit_may_match_nothing());
         let is_certain = outcome.changed == Changed::Yes
             || is_planned
             || unknown::definitely_runs_command(ctx, &outcome);
@@ -279,13 +284,9 @@ fn apply_outcome(
         }
     }
     let mut result = outcome.to_task_result(elapsed, None);
-    // Under a reviewed plan, the changes have already been checked, so they need no fingerprints.
-    let fingerprinter =
-        run.options.fingerprinter.as_ref().filter(|_| run.rules.reviewed_plan.get().is_none());
-    result.seals = fingerprinter
-        .map(|fingerprinter| fingerprinter.fingerprint_changes(&outcome.changes, outcome.hidden))
-        .unwrap_or_default();
+    result.seals = ctx.fingerprints(&outcome);
     ctx.emit_unreported_changes(&outcome);
+    ctx.record_calls(&outcome);
     irreversible::record_if_irreversible(ctx, &outcome);
     if outcome.is_failure() {
         result.rescued =
@@ -353,7 +354,11 @@ impl TaskContext<'_> {
         {
             return TaskOutcome::task_error(&error);
         }
-        let mut outcome = self.fail_if_target_unknown(self.run_if_condition_holds(scope).await);
+        let work = pin!(async {
+            let outcome = self.run_if_condition_holds(scope).await;
+            self.describe_if_unexplained(scope, outcome)
+        });
+        let mut outcome = self.fail_if_target_unknown(self.track_call(None, work).await);
         self.mark_failure_unknown(scope, &mut outcome);
         // Only a result that a host has returned names its delegate already.
         let is_reported =
@@ -388,6 +393,18 @@ impl TaskContext<'_> {
             outcome.suppress_changes();
         }
         outcome
+    }
+
+    /// Returns the fingerprints of a task's changes, if the run needs them.
+    fn fingerprints(&self, outcome: &TaskOutcome) -> Vec<Vec<Fingerprint>> {
+        // Under a reviewed plan, the changes have already been checked.
+        let fingerprinter = self.run.options.fingerprinter.as_ref();
+        fingerprinter
+            .filter(|_| self.run.rules.reviewed_plan.get().is_none())
+            .map(|fingerprinter| {
+                fingerprinter.fingerprint_changes(&outcome.changes, outcome.hidden)
+            })
+            .unwrap_or_default()
     }
 
     /// Notifies observers of the task's unreported actions, if the plan is going to be applied.
@@ -436,13 +453,13 @@ impl TaskContext<'_> {
     /// unknown at plan time, so is the outcome.
     async fn run_if_condition_holds(&self, scope: &HostScope) -> TaskOutcome {
         let is_meta = short_name(&self.task.action.module) == "meta";
-        match self.evaluate_conditions(&self.inherited.when, &self.scope_with_earlier_items(scope))
-        {
+        match self.evaluate_when(&self.scope_with_earlier_items(scope)) {
             Ok((Condition::True, _)) if self.may_not_be_notified => {
                 return self
                     .plan_possible_run(
                         scope,
                         "runs only if a task that notifies it changes something".into(),
+                        true,
                     )
                     .await;
             }
@@ -466,7 +483,11 @@ impl TaskContext<'_> {
             Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
             Ok((Condition::Unknown(cause), _)) => {
                 return self
-                    .plan_possible_run(scope, format!("may run: its condition depends on {cause}"))
+                    .plan_possible_run(
+                        scope,
+                        format!("may run: its condition depends on {cause}"),
+                        true,
+                    )
                     .await;
             }
             Err(error) => {

@@ -246,6 +246,8 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         playbook: more.playbook,
         disables_optimizations: more.lockstep,
         observes: false,
+        call_log: None,
+        is_strict: true,
         saved_plan: more.plan,
         command_line: more.command,
         taken_over_run: more.takes_over,

@@ -75,7 +75,9 @@ impl UncertainVariables {
             .get(name)
             .or_else(|| self.included.get(name))
             .or_else(|| self.defaults.get(name));
-        by_name.or_else(fact).or(self.any.as_ref())
+        // No playbook redefines these, and every template would be unknown without them.
+        let is_global = matches!(name, "omit" | "lookup" | "query" | "q" | "range" | "undef");
+        by_name.or_else(fact).or(self.any.as_ref().filter(|_| !is_global))
     }
 
     /// Returns the clause that describes what may have reported additional facts, if anything.

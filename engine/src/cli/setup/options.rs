@@ -217,6 +217,10 @@ pub(crate) struct PlanningOptions {
     /// packages that would be installed [env: ENGINE_OBSERVE]
     #[arg(long)]
     pub(crate) observe: bool,
+    /// Refuse every change that the plan does not list, even if an earlier command, package or
+    /// module has made it necessary [env: ENGINE_STRICT]
+    #[arg(long)]
+    pub(crate) strict: bool,
 }
 
 /// Options that restrict a run to specific hosts or resources.

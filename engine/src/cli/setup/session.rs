@@ -2,6 +2,7 @@
 
 use super::config::Config;
 use super::inventory::{check_limit, inventory_sources, read_options};
+use super::options::PlanningOptions;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::has_prompted;
 use super::playbooks::{
@@ -15,6 +16,7 @@ use language::diagnostic::Diagnostic;
 use language::files::project::Project;
 use language::template::{Binding, Templates};
 use language::vault::Vault;
+use plan::calls::{CallLog, HostCalls};
 use plan::event::Observer;
 use plan::fingerprint::Fingerprinter;
 use playbook::{DuplicateKeyPolicy, Loader};
@@ -342,7 +344,30 @@ impl Session {
 
     /// Makes runs compute a keyed hash of each change, for saving a plan or applying a saved one.
     pub(crate) fn set_fingerprinter(&mut self, fingerprinter: Arc<Fingerprinter>) {
+        let call_log = CallLog::new(fingerprinter.clone(), self.is_strict());
+        self.run_options.call_log = Some(Arc::new(call_log));
         self.run_options.fingerprinter = Some(fingerprinter);
+    }
+
+    /// Takes the calls of the last plan, or returns `None` if it cannot be applied.
+    pub(crate) fn take_calls(&self) -> Option<Vec<HostCalls>> {
+        self.run_options.call_log.as_ref().map(|log| log.take())
+    }
+
+    /// Enables the planning options that are set. Call this before `set_fingerprinter`.
+    pub(crate) fn enable_planning_options(&mut self, options: &PlanningOptions) {
+        self.run_options.observes |= options.observe;
+        self.run_options.is_strict |= options.strict;
+    }
+
+    /// Returns true if an apply makes only the changes that its plan lists.
+    pub(crate) fn is_strict(&self) -> bool {
+        self.run_options.is_strict
+    }
+
+    /// Sets whether an apply makes only the changes that its plan lists.
+    pub(crate) fn set_strict(&mut self, is_strict: bool) {
+        self.run_options.is_strict = is_strict;
     }
 
     /// Sets whether runs remove resources that the project no longer declares.

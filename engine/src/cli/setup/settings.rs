@@ -116,6 +116,8 @@ pub(super) fn resolve_run_options(
             && playbook_options.start_at_task.is_none(),
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
         fingerprinter: None,
+        call_log: None,
+        is_strict: config.flag("ENGINE_STRICT", "engine", "strict") == Some(true),
         become_exe: escalation("ANSIBLE_BECOME_EXE", "become_exe"),
         become_flags: escalation("ANSIBLE_BECOME_FLAGS", "become_flags"),
         ssh_program: ssh("ANSIBLE_SSH_EXECUTABLE", "ssh_executable"),

@@ -193,6 +193,7 @@ impl From<messages::Request> for Request {
             placeholder_cause: request.gaps,
             is_before_any_change: request.first,
             observes: false,
+            conditional_task: None,
             is_result_unused: request.unseen,
             queue_position: request.turn,
             access_backup_id: request.access,

@@ -86,10 +86,15 @@ struct Properties {
     fields: &'static [&'static str],
     /// Fields that only inform the reader of a plan.
     informational_fields: &'static [&'static str],
+    /// Fields that hold a time, which changes without anyone's doing.
+    time_fields: &'static [&'static str],
+    /// Values of `state` that the resource leaves by itself.
+    passing_states: &'static [&'static str],
     /// True if further fields are named after options, keys or properties that the task chooses.
     has_open_fields: bool,
     is_always_declared: bool,
     is_prone_to_side_effects: bool,
+    runs_foreign_code: bool,
 }
 
 impl Properties {
@@ -102,9 +107,12 @@ impl Properties {
             removed_state: None,
             fields,
             informational_fields: &[],
+            time_fields: &[],
+            passing_states: &[],
             has_open_fields: false,
             is_always_declared: false,
             is_prone_to_side_effects: false,
+            runs_foreign_code: false,
         }
     }
 
@@ -117,7 +125,7 @@ impl Properties {
     }
 
     const fn path(self) -> Properties {
-        self.class(Class::Path).through(Mechanism::Path)
+        self.class(Class::Path).through(Mechanism::Path).times(&["accessed", "modified", "time"])
     }
 
     const fn replaced_by(self, replacement: Replacement) -> Properties {
@@ -132,8 +140,20 @@ impl Properties {
         Properties { informational_fields: &[FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD], ..self }
     }
 
+    const fn times(self, time_fields: &'static [&'static str]) -> Properties {
+        Properties { time_fields, ..self }
+    }
+
+    const fn passes_through(self, passing_states: &'static [&'static str]) -> Properties {
+        Properties { passing_states, ..self }
+    }
+
     const fn open(self) -> Properties {
         Properties { has_open_fields: true, ..self }
+    }
+
+    const fn runs_code(self) -> Properties {
+        Properties { runs_foreign_code: true, ..self }
     }
 
     const fn always_declared(self) -> Properties {
@@ -184,9 +204,17 @@ impl Kind {
             || properties.informational_fields.contains(&field)
     }
 
-    /// Returns true if a saved plan is stale once this field's old value differs on the host.
-    pub fn old_value_matters(self, field: &str) -> bool {
-        !self.properties().informational_fields.contains(&field)
+    /// Returns true if a field only informs the reader of a plan, and is never compared.
+    pub fn is_informational(self, field: &str) -> bool {
+        self.properties().informational_fields.contains(&field)
+    }
+
+    /// Returns true if a field's old value may change by itself, so that it is no precondition of a
+    /// saved plan.
+    pub fn is_passing(self, field: &str, old_value: Option<&str>) -> bool {
+        let Properties { time_fields, passing_states, .. } = self.properties();
+        time_fields.contains(&field)
+            || field == "state" && old_value.is_some_and(|state| passing_states.contains(&state))
     }
 
     /// Returns true if this new value of a field means that the resource is removed.
@@ -221,6 +249,12 @@ impl Kind {
         self.properties().is_always_declared
     }
 
+    /// Returns true if changing such a resource runs code whose effects a plan cannot list, as a
+    /// package's scripts and a Python module do, or decides what that code is.
+    pub fn runs_foreign_code(self) -> bool {
+        self.properties().runs_foreign_code
+    }
+
     /// Returns true if commands and packages commonly change such resources, and they are quick to
     /// inspect.
     pub fn is_prone_to_side_effects(self) -> bool {
@@ -243,9 +277,9 @@ mod tests {
 
     #[test]
     fn file_counts_do_not_make_a_plan_stale() {
-        assert!(!Kind::Directory.old_value_matters("files"));
-        assert!(!Kind::User.old_value_matters("files (at least)"));
-        assert!(Kind::Directory.old_value_matters("mode"));
-        assert!(Kind::Other.old_value_matters("files"));
+        assert!(Kind::Directory.is_informational("files"));
+        assert!(Kind::User.is_informational("files (at least)"));
+        assert!(!Kind::Directory.is_informational("mode"));
+        assert!(!Kind::Other.is_informational("files"));
     }
 }

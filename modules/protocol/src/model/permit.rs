@@ -72,7 +72,7 @@ pub fn check<'a>(planned: &'a ResourceChange, actual: &'a ResourceChange) -> Ver
     }
     let mismatch = |attribute: &'a Attribute| {
         let reason = match planned.attribute(&attribute.name) {
-            Some(expected) => compare_attribute(expected, attribute)?,
+            Some(expected) => compare_attribute(actual.resource.kind(), expected, attribute)?,
             // A new resource has attributes that no task declares.
             None if planned.is_unknown_before()
                 && actual.action == Action::Create
@@ -87,7 +87,7 @@ pub fn check<'a>(planned: &'a ResourceChange, actual: &'a ResourceChange) -> Ver
     let mismatches: Vec<_> = actual
         .attributes
         .iter()
-        .filter(|attribute| actual.resource.kind().old_value_matters(&attribute.name))
+        .filter(|attribute| !actual.resource.kind().is_informational(&attribute.name))
         .filter_map(mismatch)
         .collect();
     if mismatches.is_empty() { Verdict::Permitted } else { Verdict::Differs(mismatches) }
@@ -147,8 +147,13 @@ fn is_permission(attribute: &Attribute) -> bool {
     matches!(attribute.name.as_str(), "mode" | "owner" | "group")
 }
 
-fn compare_attribute<'a>(planned: &'a Attribute, actual: &Attribute) -> Option<Reason<'a>> {
-    if !has_same_fingerprint(&planned.before, &actual.before) {
+fn compare_attribute<'a>(
+    kind: Kind,
+    planned: &'a Attribute,
+    actual: &Attribute,
+) -> Option<Reason<'a>> {
+    let is_passing = planned.has_passing_old_value(kind) || actual.has_passing_old_value(kind);
+    if !is_passing && !has_same_fingerprint(&planned.before, &actual.before) {
         return Some(Reason::OldValue(planned));
     }
     let is_permitted = match (&planned.after, &actual.after) {
@@ -167,6 +172,7 @@ fn compare_attribute<'a>(planned: &'a Attribute, actual: &Attribute) -> Option<R
         }
         _ => {
             starts_instead_of_restarting(planned, actual)
+                || is_passing && starts_service(planned) && starts_service(actual)
                 || has_same_fingerprint(&planned.after, &actual.after)
         }
     };
@@ -181,6 +187,12 @@ fn has_same_fingerprint(planned: &PlannedValue, actual: &PlannedValue) -> bool {
         (Some(_), None) => actual.is_complete(),
         (None, _) => true,
     }
+}
+
+/// Returns true if a service is started or restarted. For one that is crashing, which of the two is
+/// needed depends on the moment.
+fn starts_service(attribute: &Attribute) -> bool {
+    attribute.name == "state" && matches!(attribute.after.as_str(), Some("started" | "restarted"))
 }
 
 /// Returns true if a service that the plan restarts or reloads, without knowing whether it would be

@@ -95,6 +95,13 @@ pub struct Attribute {
     pub diff: Option<String>,
 }
 
+impl Attribute {
+    /// Returns true if the old value may change by itself, so that it is no precondition.
+    pub fn has_passing_old_value(&self, kind: Kind) -> bool {
+        kind.is_passing(&self.name, self.before.as_str())
+    }
+}
+
 /// A change to one resource. The same type holds a reviewed change and the actual change that is
 /// checked against it, because a new plan may still have unknown values.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -136,6 +143,19 @@ impl ResourceChange {
     /// Returns true if the plan did not know the state before the change.
     pub fn is_unknown_before(&self) -> bool {
         self.certainty == Certainty::UnknownBefore
+    }
+
+    /// Returns true if the change may become unnecessary by itself, because all its old values are
+    /// times or passing states.
+    pub fn starts_from_passing_state(&self) -> bool {
+        let is_passing = |old: &Attribute| old.has_passing_old_value(self.resource.kind());
+        !self.attributes.is_empty() && self.attributes.iter().all(is_passing)
+    }
+
+    /// Returns true for an update of package lists. Whether one is due depends on the time, so a plan
+    /// need not list it.
+    pub fn is_refresh(&self) -> bool {
+        self.resource.kind() == Kind::PackageLists
     }
 
     /// Returns true for any package change other than a removal.

@@ -58,6 +58,18 @@ impl Text {
         joined
     }
 
+    /// Returns the literal parts. There is a gap between each two.
+    pub fn literals(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&self.first).chain(self.rest.iter().map(|(_, part)| part)).map(|s| &**s)
+    }
+
+    /// Returns the text with each literal part transformed.
+    #[must_use]
+    pub fn map_literals(&self, transform: impl Fn(&str) -> String) -> Text {
+        let rest = self.rest.iter().map(|(gap, part)| (*gap, transform(part))).collect();
+        Text { first: transform(&self.first), rest }
+    }
+
     /// Returns true if the text has a gap of this kind.
     pub fn has(&self, gap: Gap) -> bool {
         self.rest.iter().any(|(other, _)| *other == gap)

@@ -87,6 +87,10 @@ pub struct Request {
     /// In a plan: true if the agent may look instead of guessing (`--observe`).
     #[serde(default, skip_serializing_if = "Not::not")]
     pub observes: bool,
+    /// In a plan: set if the task may not run, and names it. The response lists its changes as if it
+    /// ran, but later tasks see them only as possible.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conditional_task: Option<String>,
     /// True if only the changes are used, not the return values, so expensive values may be
     /// omitted.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -248,6 +252,7 @@ impl Request {
             placeholder_cause: None,
             is_before_any_change: false,
             observes: false,
+            conditional_task: None,
             is_result_unused: false,
             queue_position: None,
             access_backup_id: None,

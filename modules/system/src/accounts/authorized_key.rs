@@ -9,6 +9,7 @@ use host::files::edit::lines::Lines;
 use host::files::encoding;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::ledger::{FilePart, FilePartKind};
+use host::overlay::creators::HostObject;
 use protocol::arguments::NullableString;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -92,7 +93,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let lines = key_text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
     let keys = deduplicate(lines.map(|l| parse_key(l, args)).collect::<Result<_, _>>()?);
-    let user = host.accounts().user(&args.user)?.ok_or_else(|| {
+    let user = host.accounts().user(&args.user)?;
+    if user.is_none()
+        && let Some(pending) = host.pending_creator(HostObject::User(&args.user))
+    {
+        return Err(ModuleError::Unknown(format!("the user {} ({pending})", args.user)));
+    }
+    let user = user.ok_or_else(|| {
         Failure::new(format!(
             "Failed to lookup user {}: there is no such user on this host",
             args.user

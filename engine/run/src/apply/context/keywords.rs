@@ -5,6 +5,7 @@ use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::template::Condition;
 use language::yaml::Node;
+use playbook::controller_actions::{self, Trait};
 use protocol::arguments::FromValue;
 use protocol::value::{Value, python_quoted};
 use std::time::Duration;
@@ -134,6 +135,30 @@ impl TaskContext<'_> {
         })
     }
 
+    /// In a plan, ignores an unknown keyword that only affects timing, and so cannot change what the
+    /// task does.
+    pub(crate) fn unset_if_unknown<T>(&self, keyword: Result<Option<T>>) -> Result<Option<T>> {
+        match keyword {
+            Err(error) if error.kind == Kind::Unknown && !self.run.mode.is_apply() => Ok(None),
+            keyword => keyword,
+        }
+    }
+
+    /// Evaluates the task's `when`. It is at most unknown on a host that may not be in the play.
+    pub(crate) fn evaluate_when(&self, scope: &HostScope) -> Result<(Condition, Option<String>)> {
+        let (condition, source) = self.evaluate_conditions(&self.inherited.when, scope)?;
+        if condition != Condition::True || self.run.mode.is_apply() {
+            return Ok((condition, source));
+        }
+        let module = playbook::short_name(&self.task.action.module);
+        let gathers_facts = controller_actions::has_trait(module, Trait::GathersFacts);
+        Ok(match self.run.inventory.conditional_host(self.host) {
+            // Gathering facts is harmless, and makes the rest of the play known.
+            Some(host) if host.is_new || !gathers_facts => (Condition::Unknown(host.cause), source),
+            _ => (condition, source),
+        })
+    }
+
     /// Evaluates conditions that must all be true. Returns `False` with the source of the first
     /// false one, otherwise `Unknown` with the source of the first unknown one, otherwise `True`.
     pub(crate) fn evaluate_conditions(
@@ -162,7 +187,9 @@ impl TaskContext<'_> {
 
     /// The task's `timeout`.
     pub(crate) fn timeout(&self, scope: &HostScope) -> Result<Option<Duration>> {
-        let Some((value, node)) = self.effective_keyword("timeout", scope)? else {
+        let Some((value, node)) =
+            self.unset_if_unknown(self.effective_keyword("timeout", scope))?
+        else {
             return Ok(self.run.options.task_timeout);
         };
         let seconds = i64::from_value(&value);

@@ -1,6 +1,6 @@
 //! Enforces the reviewed plan on each attempt of a task.
 
-use super::TaskContext;
+use super::{TaskContext, calls};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::{REFUSED_MESSAGE, Reviewer};
@@ -15,8 +15,7 @@ use std::sync::Arc;
 pub(crate) struct Attempt {
     /// What the attempt acts on: a path, a name or a command line.
     pub(crate) subject: String,
-    /// True if the plan shows the task as known after apply for this subject, so its changes are
-    /// not restricted.
+    /// True if the plan lets the task do anything to this subject, whatever its other arguments.
     is_unrestricted: bool,
     /// Redacts the secrets in the task's arguments.
     redactor: Arc<Redactor>,
@@ -55,6 +54,11 @@ impl TaskContext<'_> {
                 return None;
             }
             reviewer.redactors.push(attempt.redactor);
+        }
+        reviewer.call = calls::current();
+        reviewer.runs_command = self.runs_command();
+        if reviewer.is_call_unrestricted() {
+            return None;
         }
         reviewer.hidden = scope.hidden;
         reviewer.diff = self.evaluate_diff(scope);

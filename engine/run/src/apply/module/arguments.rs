@@ -34,6 +34,22 @@ pub(crate) fn render_module_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Re
 
 /// The rendered arguments of the task.
 pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map> {
+    render_with(ctx, scope, |_, error| Err(error))
+}
+
+/// The arguments of a task that may not run. Whatever cannot be rendered now is unknown, because it
+/// may be defined if the task does run.
+pub(crate) fn render_known_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Map {
+    render_with(ctx, scope, |name, _| Ok(Value::unknown(name)))
+        .unwrap_or_else(|_| Map::from_iter([("_raw_params".into(), Value::unknown("args"))]))
+}
+
+/// Renders the arguments. `on_error` gets the name of one that cannot be rendered.
+fn render_with(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    on_error: fn(&str, Box<Diagnostic>) -> Result<Value>,
+) -> Result<Map> {
     let (run, action, template_scope) = (ctx.run, &ctx.task.action, scope.template_scope());
     let module_name = render_module_name(ctx, scope)?;
     let module = short_name(&module_name);
@@ -62,7 +78,8 @@ pub(crate) fn render_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
                 name,
             ))
         };
-        run.templates.render_value(node, &template_scope).map_err(|error| with_context(*error))
+        let rendered = run.templates.render_value(node, &template_scope);
+        rendered.or_else(|error| on_error(name, with_context(*error)))
     };
     for (name, node) in &action.args {
         let value = render(name, node)?;

@@ -38,6 +38,17 @@ pub(crate) fn mark_path_unknown(target: &Target, path: Option<&str>, origin: &st
     }
 }
 
+/// Marks what a task that may not run would change on the controller as unknown.
+pub(crate) fn record_possible_changes(target: &Target, origin: &str, response: &Response) {
+    for change in &response.changes {
+        let path = Kind::of(&change.kind).is_path().then_some(change.name.as_str());
+        mark_path_unknown(target, path, origin);
+    }
+    if matches!(response.status, Status::Unknown(_)) {
+        mark_path_unknown(target, None, origin);
+    }
+}
+
 /// The arguments of a task that may write files. They often contain the names of those files.
 pub(crate) struct ArgumentsText(String);
 

@@ -4,9 +4,9 @@ use super::check_mode::may_change_host;
 use super::environment::render_environment;
 use super::target::changed_delegate;
 use super::{ContentDisplay, controller_files, external, journal, revert_after, rules};
-use crate::apply::context::TaskContext;
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
+use crate::apply::context::{TaskContext, calls};
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::can_batch_packages;
 use crate::apply::run::records::ledger::stable_task_id;
@@ -102,10 +102,12 @@ pub(crate) async fn send_with_journal_step(
     }
     // Even a plan must record declarations, in order to find orphans and conflicts with other
     // projects.
+    let conditional_task = calls::conditional_task();
     let should_record = if ctx.run.mode.is_apply() {
         live
     } else {
-        !ctx.run.options.uses_ansible_behaviour
+        conditional_task.is_none()
+            && !ctx.run.options.uses_ansible_behaviour
             && ctx.bool_keyword("check_mode").is_ok_and(|check_mode| !check_mode)
     };
     let record = if should_record {
@@ -158,7 +160,11 @@ pub(crate) async fn send_with_journal_step(
         task_id: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
         is_before_any_change: !ctx.run.mode.is_apply()
             && ctx.run.progress.has_no_possible_effects(),
-        observes: ctx.run.options.observes && ctx.run.mode.predicts_apply(),
+        // The output of a command that may not run is of no use.
+        observes: ctx.run.options.observes
+            && ctx.run.mode.predicts_apply()
+            && !(conditional_task.is_some() && traits.runs_command),
+        conditional_task: conditional_task.clone(),
         environment,
         directory: working_directory(ctx, target),
         timeout_seconds: timeout,
@@ -276,7 +282,9 @@ pub(crate) async fn send_with_journal_step(
             "delegated tasks are not undone",
         );
     }
-    if !ctx.run.mode.is_apply() && !live {
+    if let Some(origin) = &conditional_task {
+        controller_files::record_possible_changes(target, origin, &response);
+    } else if !ctx.run.mode.is_apply() && !live {
         controller_files::record_planned_changes(ctx, target, arguments_text, secret, &response)
             .await;
     }
@@ -459,11 +467,13 @@ pub(crate) fn throttle_semaphore(
     scope: &HostScope,
 ) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
     let Some(node) = ctx.inherited.innermost_keyword("throttle") else { return Ok(None) };
-    let value = ctx.render_keyword(node, "throttle", scope).map_err(|e| {
+    let value = ctx.unset_if_unknown(ctx.render_keyword(node, "throttle", scope).map(Some));
+    let value = value.map_err(|e| {
         let message =
             format!("Failed to convert the throttle value to an integer: {}", e.ansible_message());
         Box::new(e.with_ansible_message(message))
     })?;
+    let Some(value) = value else { return Ok(None) };
     let max_hosts = f64::from_value(&value).map_err(|reason| {
         let message = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
         Box::new(Diagnostic::input(format!("`throttle` {reason}")).at(node.place()).with_ansible_message(message))

@@ -79,6 +79,17 @@ pub(crate) async fn visit(
             if let Some(first) = active.first().cloned() {
                 let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
                 batch.run_step(&run, &step, &first, &active, &slot).await;
+            } else if !run.mode.is_apply() && unknown::is_in_rescue(&step) {
+                // Any host may be the first to need the rescue.
+                let sections = &step.context.sections;
+                let may_fail =
+                    |host: &&Arc<str>| run.progress.would_rescue_if_change_fails(host, sections);
+                for host in hosts.iter().filter(may_fail) {
+                    let slot = run.queues.push(host, None, None, batch.instance.batch.len());
+                    let snapshot = slot.snapshot(false, false).await;
+                    unknown::plan_possible_rescue(&run, &batch, &step, host, &slot, &snapshot)
+                        .await;
+                }
             }
             None
         }

@@ -4,6 +4,8 @@ use crate::graph::dependencies::Dependencies;
 use crate::vars::Fleet;
 use language::diagnostic::Result;
 use language::locks::{lock, read};
+use protocol::model::text::Text;
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// What a run needs to extend and reload the inventory, which itself is in the [`Fleet`].
@@ -12,6 +14,10 @@ pub(crate) struct InventoryState {
     sources: Vec<String>,
     /// The hosts and groups that tasks have added, in order. They are added again after a refresh.
     additions: Mutex<Vec<InventoryAddition>>,
+    /// In a plan, the additions that are known only after apply.
+    possible_members: Mutex<Vec<PossibleMember>>,
+    /// In a plan, the hosts that may or may not be in the current play.
+    conditional_hosts: Mutex<HashMap<String, ConditionalHost>>,
     /// The inventory as it was before a task first changed it.
     original: OnceLock<inventory::Inventory>,
     /// The cached dependencies of inventory variables, with the inventory generation they are valid
@@ -28,11 +34,40 @@ pub(crate) enum InventoryAddition {
     Group(String, String, Vec<String>),
 }
 
+/// A host that an `add_host` or `group_by` may put in groups.
+#[derive(Debug, Clone)]
+pub(crate) struct PossibleMember {
+    /// `None` if the host's name is unknown.
+    pub(crate) host: Option<String>,
+    /// The names of the groups, with gaps for their unknown parts.
+    pub(crate) groups: Vec<Text>,
+    pub(crate) vars: inventory::Vars,
+    /// What the membership depends on.
+    pub(crate) cause: String,
+}
+
+/// A host that may or may not be in a play.
+#[derive(Debug, Clone)]
+pub(crate) struct ConditionalHost {
+    /// What that depends on.
+    pub(crate) cause: String,
+    /// True if the host may not even be in the inventory.
+    pub(crate) is_new: bool,
+}
+
+/// The inventory from before a play's possible hosts were added.
+pub(crate) struct CertainInventory {
+    inventory: inventory::Inventory,
+    addition_count: usize,
+}
+
 impl InventoryState {
     pub(crate) fn new(sources: Vec<String>) -> InventoryState {
         InventoryState {
             sources,
             additions: Mutex::default(),
+            possible_members: Mutex::default(),
+            conditional_hosts: Mutex::default(),
             original: OnceLock::new(),
             dependencies: Mutex::default(),
         }
@@ -56,6 +91,47 @@ impl InventoryState {
         let is_new = self.change(fleet, |inventory| addition.apply_to(inventory));
         lock(&self.additions).push(addition);
         is_new
+    }
+
+    /// Records an addition that is known only after apply.
+    pub(crate) fn add_possible(&self, member: PossibleMember) {
+        lock(&self.possible_members).push(member);
+    }
+
+    /// Returns the additions that are known only after apply.
+    pub(crate) fn possible_members(&self) -> Vec<PossibleMember> {
+        lock(&self.possible_members).clone()
+    }
+
+    /// Returns a host's entry if it may or may not be in the current play.
+    pub(crate) fn conditional_host(&self, host: &str) -> Option<ConditionalHost> {
+        lock(&self.conditional_hosts).get(host).cloned()
+    }
+
+    /// Makes possible additions for the duration of a play, until `retract` is called.
+    pub(crate) fn assume(
+        &self,
+        fleet: &Fleet,
+        additions: &[InventoryAddition],
+        hosts: HashMap<String, ConditionalHost>,
+    ) -> CertainInventory {
+        *lock(&self.conditional_hosts) = hosts;
+        let addition_count = lock(&self.additions).len();
+        self.change(fleet, |inventory| {
+            let certain = CertainInventory { inventory: inventory.clone(), addition_count };
+            additions.iter().for_each(|addition| _ = addition.apply_to(inventory));
+            certain
+        })
+    }
+
+    /// Takes back the additions of `assume`, and keeps those that tasks have made since.
+    pub(crate) fn retract(&self, fleet: &Fleet, certain: CertainInventory) {
+        lock(&self.conditional_hosts).clear();
+        let CertainInventory { mut inventory, addition_count } = certain;
+        for addition in &lock(&self.additions)[addition_count..] {
+            addition.apply_to(&mut inventory);
+        }
+        self.change(fleet, |old| *old = inventory);
     }
 
     /// Reloads the inventory and reapplies the additions made by tasks.
@@ -92,7 +168,7 @@ impl InventoryState {
 impl InventoryAddition {
     /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something
     /// new.
-    fn apply_to(&self, inventory: &mut inventory::Inventory) -> bool {
+    pub(crate) fn apply_to(&self, inventory: &mut inventory::Inventory) -> bool {
         match self {
             InventoryAddition::Host(name, groups, vars) => {
                 inventory.add_host(name, groups, vars.clone())

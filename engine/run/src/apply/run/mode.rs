@@ -36,6 +36,10 @@ impl Mode {
         matches!(self, Mode::Apply)
     }
 
+    pub(crate) fn is_plan(&self) -> bool {
+        matches!(self, Mode::Plan { .. })
+    }
+
     /// Returns true if tasks are evaluated as a later apply would evaluate them.
     pub(crate) fn predicts_apply(&self) -> bool {
         matches!(self, Mode::Plan { .. } | Mode::Offline { .. })

@@ -81,6 +81,10 @@ pub struct RunOptions {
     pub prompts: Prompts,
     /// Computes change fingerprints for a plan that is being saved or applied.
     pub fingerprinter: Option<Arc<plan::fingerprint::Fingerprinter>>,
+    /// Receives the calls of a plan that is going to be applied.
+    pub call_log: Option<Arc<plan::calls::CallLog>>,
+    /// `--strict`: an apply makes only the changes that its plan lists.
+    pub is_strict: bool,
     /// The default `become_exe` for tasks.
     pub become_exe: Option<String>,
     /// The default `become_flags` for tasks.

@@ -33,6 +33,8 @@ struct BlockState {
     may_fail: bool,
     /// True if the plan has changes in the block. Any change can fail.
     has_changes: bool,
+    /// In a plan, the variables that the block's tasks set.
+    variables: BTreeSet<String>,
     rescue_failed: bool,
     always_failed: bool,
 }
@@ -134,6 +136,31 @@ impl Progress {
                         SectionKind::Always => !block.always_failed,
                     }
                 })
+        })
+    }
+
+    /// Records that a task in these sections sets variables, whose values a `rescue` may not see.
+    pub(crate) fn record_block_variables<'n>(
+        &self,
+        host: &str,
+        sections: &[Section],
+        names: impl Iterator<Item = &'n String>,
+    ) {
+        let names: Vec<&String> = names.collect();
+        for section in sections.iter().filter(|section| section.rescues && !names.is_empty()) {
+            self.with_host(host, |h| {
+                let variables = &mut h.blocks.entry(section.block).or_default().variables;
+                variables.extend(names.iter().map(|name| (*name).clone()));
+            });
+        }
+    }
+
+    /// Returns the variables that were set in the blocks that these sections rescue.
+    pub(crate) fn rescued_variables(&self, host: &str, sections: &[Section]) -> Vec<String> {
+        self.with_host(host, |h| {
+            let rescues = sections.iter().filter(|section| section.part == SectionKind::Rescue);
+            let blocks = rescues.filter_map(|section| h.blocks.get(&section.block));
+            blocks.flat_map(|block| block.variables.iter().cloned()).collect()
         })
     }
 

@@ -7,9 +7,11 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;
 use host::processes::background::ASYNC_WRAPPER_MODULE;
 use plan::PlannedResult;
-use plan::compare::{Guard, TaskReview};
+use plan::calls::{Call, Grant};
+use plan::compare::{CallStatus, Guard, TaskReview};
 use plan::event::{Changed, TaskInfo};
 use protocol::change::Change;
+use protocol::model::task_permit::TaskPermit;
 use protocol::wire::{Permission, Request};
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +35,10 @@ pub(crate) struct Reviewer<'a> {
     pub(crate) redactors: Vec<Arc<Redactor>>,
     /// True if the task's result may hide what it does, as `changed_when` can.
     pub(crate) may_hide_changes: bool,
+    /// The call that makes the changes.
+    pub(crate) call: Option<Call>,
+    /// True if the call runs a command line.
+    pub(crate) runs_command: bool,
 }
 
 impl Run {
@@ -53,6 +59,8 @@ impl Run {
             delegate: None,
             redactors: Vec::new(),
             may_hide_changes: false,
+            call: None,
+            runs_command: false,
         })
     }
 
@@ -70,6 +78,28 @@ impl Reviewer<'_> {
         self.guard.task_review(self.task, self.host)
     }
 
+    /// Compares the call with those that the plan has for the task.
+    fn call_status(&self) -> CallStatus {
+        let review = self.review();
+        let call = self.call.as_ref().filter(|_| review.calls().highest_grant().is_some());
+        let Some((call, fingerprinter)) = call.zip(self.run.options.fingerprinter.as_deref())
+        else {
+            return CallStatus::NotRecorded;
+        };
+        match review.calls().grant(call, fingerprinter) {
+            Some(grant) => CallStatus::Granted(grant),
+            None if self.runs_command => CallStatus::Differs,
+            None => CallStatus::NotRecorded,
+        }
+    }
+
+    /// Returns true if the plan shows the call's arguments instead of changes, so that its changes
+    /// need no approval.
+    pub(crate) fn is_call_unrestricted(&self) -> bool {
+        self.review().calls().highest_grant() == Some(Grant::Arguments)
+            && self.call_status() == CallStatus::Granted(Grant::Arguments)
+    }
+
     /// Returns true if the task may make these changes. Otherwise the host is stopped.
     pub(crate) async fn approve(&self, mut changes: Vec<Change>) -> bool {
         if self.may_hide_changes && self.review().is_legacy() {
@@ -79,7 +109,8 @@ impl Reviewer<'_> {
                     .returns_temporary_path;
             changes.retain(|change| !change.may_be_no_op() && !is_temporary_file);
         }
-        self.guard.approve(self.task, self.host, self.to_plan_row(changes)).await
+        let (found, call) = (self.to_plan_row(changes), self.call_status());
+        self.guard.approve_call(self.task, self.host, found, call).await
     }
 
     /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
@@ -113,7 +144,12 @@ impl Reviewer<'_> {
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
         let key = self.run.options.fingerprinter.as_ref().map_or("", |sealer| sealer.key());
-        let permit = review.permit().excerpt(loop_subject);
+        // The agent cannot compare arguments, so it must ask about a command whose arguments differ.
+        let permit = if self.runs_command && self.call_status() == CallStatus::Differs {
+            TaskPermit::default()
+        } else {
+            review.permit().excerpt(loop_subject)
+        };
         request.permission = Permission::Reviewed { key: key.to_owned(), permit };
         request.reviewed_packages =
             (request.module == ASYNC_WRAPPER_MODULE).then(|| review.packages());

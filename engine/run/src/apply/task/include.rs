@@ -215,7 +215,7 @@ fn evaluate_item(
     scope: &HostScope,
     locals: Map,
 ) -> Result<IncludeDecision> {
-    match ctx.evaluate_conditions(&ctx.inherited.when, scope)? {
+    match ctx.evaluate_when(scope)? {
         (Condition::True, _) => {}
         (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
         (Condition::Unknown(cause), _) => {

@@ -147,8 +147,8 @@ impl TaskContext<'_> {
                 "index_var" => control.index_variable = Some(name("index_var", value)?),
                 "label" => control.label = Some(value.clone()),
                 "pause" => {
-                    let seconds =
-                        self.numeric_keyword(Some(value), "pause", &self.scope)?.unwrap_or(0.0);
+                    let seconds = self.numeric_keyword(Some(value), "pause", &self.scope);
+                    let seconds = self.unset_if_unknown(seconds)?.unwrap_or(0.0);
                     control.pause = checked_duration("pause", seconds)?;
                 }
                 "extended" => control.extended = flag("extended", value)?,
@@ -221,7 +221,11 @@ impl TaskContext<'_> {
                     return Ok(self.skipped_by_condition(condition));
                 }
                 let outcome = self
-                    .plan_possible_run(&scope, format!("runs for items that depend on {cause}"))
+                    .plan_possible_run(
+                        &scope,
+                        format!("runs for items that depend on {cause}"),
+                        true,
+                    )
                     .await;
                 return Ok(TaskOutcome {
                     hidden: scope.hidden,
@@ -519,13 +523,16 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         false => failure_ignored && any_has_status(Status::Failed),
     };
     let all_skipped = outcomes.iter().all(|o| o.status == Status::Skipped);
+    let changing = || outcomes.iter().filter(|o| o.changed != Changed::No || !o.changes.is_empty());
+    let has_only_certain_changes =
+        changing().next().is_some() && changing().all(|o| o.status != Status::Unknown);
     let status = if any_has_status(Status::Unreachable) {
         Status::Unreachable
     } else if any_has_status(Status::Failed) {
         Status::Failed
     } else if all_skipped {
         Status::Skipped
-    } else if outcomes.iter().any(|o| o.status == Status::Unknown) {
+    } else if any_has_status(Status::Unknown) && !has_only_certain_changes {
         Status::Unknown
     } else {
         Status::Ok
@@ -618,6 +625,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         warnings: outcomes.iter().flat_map(|o| o.warnings.clone()).collect(),
         is_certain_to_run: outcomes.iter().any(|o| o.is_certain_to_run && !o.changes.is_empty()),
         unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),
+        calls: outcomes.iter().flat_map(|o| o.calls.clone()).collect(),
         changes: outcomes.into_iter().flat_map(|o| o.changes).collect(),
         value: value.into(),
     }

@@ -28,13 +28,14 @@ impl TaskContext<'_> {
     /// If `until` is set, it defines success. A plan retries only briefly, and only tasks that
     /// change nothing.
     pub(crate) async fn run_with_retries(&self, scope: &HostScope) -> Result<TaskOutcome> {
-        let retries = self.numeric_keyword(self.task.retries.as_ref(), "retries", scope)?;
+        let retries = self.numeric_keyword(self.task.retries.as_ref(), "retries", scope);
+        let retries = self.unset_if_unknown(retries)?;
         let max_attempts = match (&self.task.until, retries) {
             (None, None) => 1,
             (_, retries) => retries.unwrap_or(3.0).max(0.0) as i64 + 1,
         };
-        let delay =
-            self.numeric_keyword(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
+        let delay = self.numeric_keyword(self.task.delay.as_ref(), "delay", scope);
+        let delay = self.unset_if_unknown(delay)?.unwrap_or(5.0).max(0.0);
         let (mut attempt, step_count, started_at) =
             (1, self.run.records.journal.finished_step_count(self.host), Instant::now());
         loop {

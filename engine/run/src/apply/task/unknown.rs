@@ -9,22 +9,19 @@ use super::{handlers, include, offline};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
 use crate::apply::module::arguments::render_arguments;
-use crate::apply::module::target::changed_delegate;
-use crate::apply::module::{mark_changes_unknown, subject};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
-use crate::apply::run::redaction::with_secrets_marked;
 use crate::graph::{SectionKind, Step};
 use crate::vars::prediction::{self, without_executing};
 use crate::vars::{HostScope, UncertainNames};
 use language::template::Condition;
 use language::yaml::Data;
-use plan::event::{Event, Status};
+use plan::event::{Changed, Event, Status};
 use playbook::controller_actions::Trait;
-use playbook::{controller_actions, short_name};
+use playbook::controller_actions;
 use protocol::change::Change;
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
@@ -33,56 +30,6 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 
 impl TaskContext<'_> {
-    /// Returns the unknown outcome of a task that may or may not run, with the variables that it
-    /// may set. Marks what it may change on the host as unknown.
-    pub(crate) async fn plan_possible_run(&self, scope: &HostScope, reason: String) -> TaskOutcome {
-        let (outcome, args) = self.describe_possible_run(scope, reason);
-        if let Some(args) = args.filter(|_| !self.run.mode.is_apply()) {
-            mark_changes_unknown(
-                self,
-                scope,
-                &args,
-                &format!("the task `{}`", self.task_info.name),
-            )
-            .await;
-        }
-        outcome
-    }
-
-    /// Returns the unknown outcome of a task that may run, and its arguments if it may change the
-    /// host.
-    fn describe_possible_run(
-        &self,
-        scope: &HostScope,
-        reason: String,
-    ) -> (TaskOutcome, Option<Map>) {
-        if let Some(outcome) = offline::evaluate(self, scope, false) {
-            return (outcome, None);
-        }
-        let mut outcome = TaskOutcome {
-            is_certain_to_run: false,
-            ..TaskOutcome::unknown(self.register_name(), reason)
-        };
-        let module = short_name(&self.task.action.module);
-        let origin = self.variable_origin();
-        without_executing(|| {
-            outcome.possibly_set_variables = self
-                .assigned_variables(scope, module)
-                .into_iter()
-                .map(|names| (names, origin.clone()))
-                .collect();
-            if !subject::module_may_change_host(module) {
-                return (outcome, None);
-            }
-            let args = render_arguments(self, scope)
-                .unwrap_or_else(|_| subject::render_subject_argument(self, scope));
-            let args = with_secrets_marked(module, args, scope.hidden);
-            outcome.changes = vec![subject::placeholder_change(self, scope, module, &args)];
-            outcome.delegate = changed_delegate(self, scope);
-            (outcome, Some(args))
-        })
-    }
-
     /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its
     /// host.
     pub(crate) fn mark_failure_unknown(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
@@ -187,7 +134,7 @@ pub(crate) async fn plan_possible_rescue(
     snapshot: &QueueSnapshot,
 ) {
     let Some(task) = step.task() else { return };
-    let scope = step_scope(run, batch, step, host, snapshot);
+    let scope = with_unknown_failure(run, step, host, step_scope(run, batch, step, host, snapshot));
     // The task does not start, so it must not be reported as running.
     let started = OnceCell::new_with(Some(true));
     let ctx = TaskContext {
@@ -213,6 +160,18 @@ pub(crate) async fn plan_possible_rescue(
     prediction::track_check_mode_dependence(run.mode.predicts_apply(), describe).await;
 }
 
+/// In a `rescue` that the plan does not reach, makes the failure unknown, and with it every variable
+/// that the block has set on the assumption that it succeeds.
+fn with_unknown_failure(run: &Run, step: &Step, host: &str, scope: HostScope) -> HostScope {
+    let sections = &step.context.sections;
+    if !run.mode.is_plan() || !is_in_rescue(step) || run.progress.is_active_in(host, sections) {
+        return scope;
+    }
+    let failure = ["ansible_failed_task", "ansible_failed_result"].map(String::from);
+    let names = run.progress.rescued_variables(host, sections).into_iter().chain(failure);
+    scope.with_locals(names.map(|name| (Value::str(&name), Value::unknown(name))).collect())
+}
+
 /// Handles a task in a file or role that may or may not be included. Returns the variables that it
 /// may set.
 pub(crate) async fn plan_possibly_included_task(
@@ -223,6 +182,7 @@ pub(crate) async fn plan_possibly_included_task(
     let Some(task) = step.task() else { return Vec::new() };
     let host: Arc<str> = parent_ctx.host.into();
     let scope = step_scope(parent_ctx.run, parent_ctx.batch, step, &host, parent_ctx.snapshot);
+    let scope = with_unknown_failure(parent_ctx.run, step, &host, scope);
     let started = OnceCell::new_with(Some(true));
     let base_ctx = TaskContext::new(
         (parent_ctx.run, parent_ctx.batch),
@@ -265,25 +225,42 @@ impl TaskContext<'_> {
     ) -> Vec<(UncertainNames, String)> {
         let (mut may_set, mut items) = (Vec::new(), Vec::new());
         for scope in self.possible_item_scopes() {
-            let outcome = if affects_later_tasks {
-                self.plan_possible_run(&scope, reason.into()).await
-            } else {
-                self.describe_possible_run(&scope, reason.into()).0
-            };
+            // An item that its condition rules out must not be planned as if it ran.
+            let when =
+                || without_executing(|| self.evaluate_conditions(&self.inherited.when, &scope));
+            let is_ruled_out = self.run.mode.is_plan()
+                && self.uncertain_include.is_some()
+                && matches!(when(), Ok((Condition::False, _)));
+            if is_ruled_out {
+                continue;
+            }
+            let outcome = self.plan_possible_run(&scope, reason.into(), affects_later_tasks).await;
             may_set.clone_from(&outcome.possibly_set_variables);
             items.push(TaskOutcome { hidden: scope.hidden, ..outcome });
         }
+        let may_change = items.iter().any(|item| item.changed != Changed::No);
+        let mut outcome = TaskOutcome {
+            calls: items.iter().flat_map(|item| item.calls.clone()).collect(),
+            changed: if may_change { Changed::Unknown } else { Changed::No },
+            hidden: items.iter().any(|item| item.hidden),
+            delegate: common_delegate(&items),
+            is_loop_result: items.iter().any(|item| item.delegate != items[0].delegate),
+            ..TaskOutcome::unknown(self.register_name(), reason.into())
+        };
         if items.iter().any(|item| !item.changes.is_empty()) {
-            let outcome = TaskOutcome {
-                changes: items.iter().flat_map(|item| item.changes.clone()).collect(),
-                hidden: self.evaluate_no_log(&self.scope),
-                delegate: common_delegate(&items),
-                is_loop_result: items.iter().any(|item| item.delegate != items[0].delegate),
-                ..TaskOutcome::unknown(self.register_name(), reason.into())
-            };
-            self.report_possible_run(&self.suppress_uncertain_changes(outcome), &items);
+            outcome.changes = items.iter().flat_map(|item| item.changes.clone()).collect();
+            outcome = self.suppress_uncertain_changes(outcome);
+            self.report_possible_run(&outcome, &items);
         }
-        if !self.changes_nothing()
+        self.record_calls(&outcome);
+        let assigned = may_set.iter().filter_map(|(names, _)| match names {
+            UncertainNames::Set(name) => Some(name),
+            _ => None,
+        });
+        let names = self.task.registered_names().chain(assigned);
+        self.run.progress.record_block_variables(self.host, &self.inherited.sections, names);
+        if may_change
+            && !self.changes_nothing()
             && let Ok(names) = self.notified_handlers(&self.scope)
         {
             // A missing handler is reported only if its task definitely runs.
@@ -324,7 +301,9 @@ impl TaskContext<'_> {
             return;
         }
         let (task, host) = (self.task_info.clone(), self.host.to_owned());
-        let result = Arc::new(outcome.to_task_result(Duration::ZERO, None));
+        let mut result = outcome.to_task_result(Duration::ZERO, None);
+        result.seals = self.fingerprints(outcome);
+        let result = Arc::new(result);
         self.emit_unreported_changes(outcome);
         self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
         for item in items.iter().filter(|_| outcome.is_loop_result) {
@@ -339,7 +318,7 @@ impl TaskContext<'_> {
     }
 
     /// The origin of the variables that the task may set, as a clause for messages.
-    fn variable_origin(&self) -> String {
+    pub(super) fn variable_origin(&self) -> String {
         match &self.uncertain_include {
             _ if self.run.mode.is_offline() => offline::result_label(self, 0),
             Some(uncertain_include) => format!("which {} may set", uncertain_include.name),
@@ -375,10 +354,8 @@ pub(crate) fn definitely_runs_command(ctx: &TaskContext<'_>, outcome: &TaskOutco
             .any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
     outcome.is_certain_to_run
         && !is_conditional
-        && outcome
-            .changes
-            .iter()
-            .any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
+        && ctx.runs_command()
+        && !outcome.changes.is_empty()
 }
 
 /// Returns true if a step is in a `rescue` section.

@@ -251,6 +251,23 @@ impl Host {
         }
     }
 
+    /// Retries a failed `work` in a plan, allowing for earlier packages and commands having created
+    /// anything at all. Returns true if that prevents the failure. The overlay is restored afterwards.
+    #[doc(hidden)]
+    pub fn is_failure_a_guess<T>(
+        &mut self,
+        work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
+    ) -> bool {
+        if self.live || self.overlay.possible_creators.is_empty() {
+            return false;
+        }
+        let overlay = self.overlay.clone();
+        self.overlay.widen_possible_creators();
+        let result = self.with_changes_discarded(work);
+        self.overlay = overlay;
+        matches!(result, Err(ModuleError::Unknown(_)))
+    }
+
     /// In a plan, returns `<task> is still pending` if an earlier task may create the missing
     /// `object`, else `None`.
     pub fn pending_creator(&mut self, object: HostObject<'_>) -> Option<String> {

@@ -46,7 +46,7 @@ macro_rules! kinds {
             pub(super) const fn properties(self) -> &'static Properties {
                 const TABLE: &[Properties] = &[
                     $(Properties::new($name, $fields)$(.$property($($value)?))*,)*
-                    Properties::new("", &[]).open(),
+                    Properties::new("", &[]).open().runs_code(),
                 ];
                 &TABLE[self as usize]
             }
@@ -83,35 +83,37 @@ kinds! {
     // Packages
     Package("package", &["version", "installed", "reason"])
         .through(Mechanism::Package)
+        .runs_code()
         .prone_to_side_effects();
-    PackageLists("package lists", &["fetched"]).class(Class::Event);
-    PackageFile("package file", &[]);
+    PackageLists("package lists", &["fetched"]).class(Class::Event).times(&["fetched"]).runs_code();
+    PackageFile("package file", &[]).runs_code();
     Selection("selection", &["selection"]);
     DebconfAnswer("answer", &["value", "seen"]);
     Diversion("diversion", &[]).open();
     VersionLock("version lock", &["state"]);
     RpmKey("rpm key", &["state"]);
     SubscriptionRepository("subscription repository", &["state"]);
-    Snap("snap", &[]).open();
+    Snap("snap", &[]).open().runs_code();
     SnapSettings("snap settings", &[]).open();
-    Flatpak("flatpak", &["state"]);
-    UserFlatpak("user's flatpak", &["state"]);
+    Flatpak("flatpak", &["state"]).runs_code();
+    UserFlatpak("user's flatpak", &["state"]).runs_code();
     FlatpakRemote("flatpak remote", &["state"]);
     UserFlatpakRemote("user's flatpak remote", &["state"]);
-    Formula("formula", &["version"]);
+    Formula("formula", &["version"]).runs_code();
     FormulaLink("link of the formula", &["linked"]);
-    Cask("cask", &["version"]);
+    Cask("cask", &["version"]).runs_code();
     Tap("tap", &["state"]);
-    PythonPackage("python package", &["version", "packages"]);
+    PythonPackage("python package", &["version", "packages"]).runs_code();
     VirtualEnvironment("virtual environment", &["state"]);
-    Gem("gem", &["version"]);
-    Npm("npm", &["version"]);
-    ComposerProject("composer project", &["libraries"]);
+    Gem("gem", &["version"]).runs_code();
+    Npm("npm", &["version"]).runs_code();
+    ComposerProject("composer project", &["libraries"]).runs_code();
 
     // Services
     Unit("unit", &["state", "enabled", "masked"])
         .class(Class::Service)
         .through(Mechanism::Systemd)
+        .passes_through(&["activating", "deactivating", "reloading", "refreshing", "failed"])
         .open()
         .prone_to_side_effects();
     Service("service", &["state", "enabled"])
@@ -172,6 +174,7 @@ kinds! {
     // Containers and virtual machines
     Container("container", &["state", "image", "recreated", "restarted"])
         .class(Class::Workload)
+        .passes_through(&["restarting"])
         .open()
         .prone_to_side_effects();
     Image("image", &["state", "id", "image", "size"]);

@@ -1,17 +1,27 @@
 //! `add_host` and `group_by`: add hosts and groups to the inventory for the rest of the run.
 
 use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::render_known_arguments;
+use crate::apply::module::subject::unrendered_argument;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::run::inventory_state::InventoryAddition;
+use crate::apply::run::inventory_state::{InventoryAddition, PossibleMember};
+use crate::vars::HostScope;
 use inventory::Var;
 use language::diagnostic::{Diagnostic, Result};
 use plan::event::Changed;
 use protocol::arguments::FromValue;
+use protocol::model::format1::read_text;
+use protocol::model::text::Text;
 use protocol::value::{Map, Value};
 
 /// `add_host`: adds a host with its groups and variables.
-pub(crate) fn add_host(ctx: &TaskContext<'_>, mut args: Map) -> Result<ActionResult> {
+pub(crate) fn add_host(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        record_possible_host(ctx, scope, args.clone(), cause);
         return Ok(ActionResult::unknown(format!("adds a host that depends on {cause}")));
     }
     let name = ["name", "hostname", "host"].iter().find_map(|n| args.shift_remove(*n));
@@ -68,8 +78,13 @@ fn split_port(text: &str) -> (String, Option<u16>) {
 }
 
 /// `group_by`: adds the host to a group.
-pub(crate) fn group_by(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
+pub(crate) fn group_by(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        record_possible_group(ctx, scope, args, cause);
         return Ok(ActionResult::unknown(format!("groups by a key that depends on {cause}")));
     }
     let Some(key) = args.get("key") else {
@@ -95,4 +110,61 @@ pub(crate) fn group_by(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult
         changed: if is_new { Changed::Yes } else { Changed::No },
         ..ActionResult::ok(returns)
     })
+}
+
+/// Records the possible effect of an `add_host` or `group_by` that may not run.
+pub(crate) fn record_if_conditional(ctx: &TaskContext<'_>, scope: &HostScope, module: &str) {
+    let cause = || format!("whether `{}` runs", ctx.task_info.name);
+    match module {
+        "add_host" => {
+            record_possible_host(ctx, scope, render_known_arguments(ctx, scope), &cause())
+        }
+        "group_by" => {
+            record_possible_group(ctx, scope, &render_known_arguments(ctx, scope), &cause())
+        }
+        _ => {}
+    }
+}
+
+fn record_possible_host(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map, cause: &str) {
+    let groups = ["groups", "groupname", "group"].map(|name| group_names(ctx, scope, &args, name));
+    let name = ["name", "hostname", "host"].iter().find_map(|name| args.shift_remove(*name));
+    let name = name.filter(|name| name.first_unknown().is_none()).map(|n| n.reveal().to_string());
+    let name = name.filter(|name| transport::validate_host_or_user_name(name).is_ok());
+    let (host, port) = name.as_deref().map(split_port).unzip();
+    if let Some(port) = port.flatten() {
+        args.entry("ansible_ssh_port".into()).or_insert(Value::Int(port.into()));
+    }
+    args.retain(|name, _| !matches!(name.as_str(), Some("groups" | "groupname")));
+    let vars = args.iter().map(|(k, v)| (k.to_string(), Var::Data(v.clone()))).collect();
+    record_possible(
+        ctx,
+        PossibleMember { host, groups: groups.concat(), vars, cause: cause.into() },
+    );
+}
+
+fn record_possible_group(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, cause: &str) {
+    let groups = ["key", "parents"].map(|name| group_names(ctx, scope, args, name)).concat();
+    let (host, vars) = (Some(ctx.host.to_owned()), inventory::Vars::default());
+    record_possible(ctx, PossibleMember { host, groups, vars, cause: cause.into() });
+}
+
+fn record_possible(ctx: &TaskContext<'_>, member: PossibleMember) {
+    if ctx.run.mode.is_plan() {
+        ctx.run.inventory.add_possible(member);
+    }
+}
+
+/// Returns the group names in an argument, with gaps for their unknown parts.
+fn group_names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, name: &str) -> Vec<Text> {
+    let Some(value) = args.get(name) else { return Vec::new() };
+    let partial = unrendered_argument(ctx, name)
+        .filter(|_| value.first_unknown().is_some())
+        .and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
+    let names = match value.as_list() {
+        Some(names) => names.iter().map(|name| name.reveal().to_string()).collect(),
+        None => vec![partial.unwrap_or_else(|| value.reveal().to_string())],
+    };
+    let names = names.iter().flat_map(|names| names.split(',')).map(|name| read_text(name.trim()));
+    names.map(|name| name.map_literals(|text| text.replace(' ', "-"))).collect()
 }

@@ -2,7 +2,7 @@
 //! `script`, `binary`, `uri`.
 
 use super::{argument_diagnostic, directory};
-use crate::apply::context::TaskContext;
+use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::ContentDisplay;
 use crate::apply::run::redaction::{Redactor, with_kubernetes_secrets_marked};
 use crate::explain::Input;
@@ -50,6 +50,26 @@ pub(crate) fn may_send_content(module: &str) -> bool {
             | "k8s"
             | "kubernetes"
     )
+}
+
+/// Records that the content of the current call is unknown, if its module sends any.
+pub(crate) fn mark_unknown_in_call(module: &str) {
+    if may_send_content(module) {
+        calls::update(|call| call.set_content(Value::unknown("content")));
+    }
+}
+
+/// Adds the content that [`prepare`] has put in the arguments to the current call.
+pub(crate) fn add_to_call(args: &Map, display: &ContentDisplay) {
+    const CONTENT: [&str; 6] = ["_blob", "_listing", "_tree", "_mode", "definition", "body"];
+    calls::update(|call| {
+        let parts = CONTENT.iter().filter_map(|name| Some((*name, args.get(*name)?.clone())));
+        let has_gaps = display.placeholder_cause.is_some();
+        call.set_content(if has_gaps { Value::unknown("content") } else { Value::map(parts) });
+        if args.contains_key("_secret") {
+            call.mark_secret();
+        }
+    });
 }
 
 /// Replaces controller content with hashes. The host requests the content if it does not already
@@ -416,6 +436,9 @@ fn template_scope(
     ] {
         locals.insert(name.into(), value.into());
     }
+    if let Some(dest) = args.get("dest").filter(|dest| dest.first_unknown().is_some()) {
+        locals.insert("template_destpath".into(), dest.clone());
+    }
     if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
         locals.insert(
             "ansible_managed".into(),
@@ -609,6 +632,9 @@ fn prepare_script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> R
         .shift_remove("_raw_params")
         .or_else(|| args.shift_remove("cmd"))
         .unwrap_or_else(|| Value::str(""));
+    if let Some(cause) = line.first_unknown() {
+        return Err(Box::new(Diagnostic::new(Kind::Unknown, cause)));
+    }
     let (is_secret, line) = (line.has_secret(), line.reveal().to_string());
     let argv = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
     let Some(file) = argv.first() else {

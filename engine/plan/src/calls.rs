@@ -1,0 +1,237 @@
+//! The calls that a plan has reviewed: for each task, the machine and the rendered arguments.
+//!
+//! A plan stores a fingerprint of what it knew of a call, and the position of each unknown value.
+//! The apply may fill those gaps, and nothing else.
+
+mod index;
+mod log;
+
+use crate::fingerprint::Fingerprinter;
+pub use index::{CallIndex, TaskCalls};
+pub use log::CallLog;
+use protocol::model::planned::Fingerprint;
+use protocol::model::text::{Gap, Text};
+use protocol::value::{Map, Value};
+use serde::{Deserialize, Serialize};
+use std::ops::Not;
+
+const ARGUMENTS: &str = "arguments";
+const CONTENT: &str = "content";
+
+/// What an attempt of a task asks for. In a plan, its values may be unknown.
+#[derive(Debug, Clone)]
+pub struct Call {
+    parts: Map,
+    /// The known text of the arguments that are only partly unknown.
+    texts: Vec<(String, Text)>,
+    is_secret: bool,
+}
+
+impl Call {
+    /// Describes a call of a module. `delegate` is null if the task runs on its own host.
+    pub fn new(module: &str, delegate: Value, mut arguments: Value) -> Call {
+        if let Value::Map(map) = &mut arguments {
+            let map = std::sync::Arc::make_mut(map);
+            // A plan omits a validation command that it does not know.
+            map.shift_remove("validate");
+            // The order depends on `module_defaults` and `omit`.
+            map.sort_by_cached_key(|name, _| name.to_string());
+        }
+        let parts = [("module", module.into()), ("delegate", delegate), (ARGUMENTS, arguments)];
+        let parts: Map = parts.into_iter().map(|(name, value)| (name.into(), value)).collect();
+        Call { is_secret: parts.values().any(Value::has_secret), parts, texts: Vec::new() }
+    }
+
+    /// Sets the digests of the content that the controller sends with the call.
+    pub fn set_content(&mut self, digests: Value) {
+        self.is_secret |= digests.has_secret();
+        self.parts.insert(CONTENT.into(), digests);
+    }
+
+    /// Sets the known text around the gaps of an unknown argument.
+    pub fn set_text(&mut self, argument: &str, text: Text) {
+        self.texts.push((argument.to_owned(), text));
+    }
+
+    /// Makes the call as hard to guess from its fingerprint as a secret.
+    pub fn mark_secret(&mut self) {
+        self.is_secret = true;
+    }
+
+    /// Returns true if no value is unknown, apart from the named arguments.
+    pub fn is_known_except(&self, arguments: &[&str]) -> bool {
+        self.gap_paths().iter().all(|path| {
+            matches!(&path[..], [part, name] if part == ARGUMENTS && arguments.contains(&&**name))
+        })
+    }
+
+    /// Returns the position of each unknown value.
+    fn gap_paths(&self) -> Vec<GapPath> {
+        let mut paths = Vec::new();
+        find_gaps(&self.parts.clone().into(), &mut Vec::new(), &mut paths);
+        paths
+    }
+
+    /// Fingerprints everything but the values at `gaps`, and returns those values too.
+    fn split(
+        &self,
+        gaps: &[GapPath],
+        is_secret: bool,
+        fingerprinter: &Fingerprinter,
+    ) -> (Fingerprint, Vec<Option<Value>>) {
+        let mut known = Value::from(self.parts.clone()).reveal_deep();
+        let fillings = gaps.iter().map(|path| take(&mut known, path)).collect();
+        (fingerprinter.fingerprint_text(&known.to_json().to_string(), is_secret), fillings)
+    }
+
+    /// Returns the form in which a plan stores the call of the task at `path`.
+    fn to_reviewed(&self, path: &str, grant: Grant, fingerprinter: &Fingerprinter) -> ReviewedCall {
+        let paths = self.gap_paths();
+        let (Fingerprint { exact, portable }, _) =
+            self.split(&paths, self.is_secret, fingerprinter);
+        let gap = |at: GapPath| {
+            let is_its_text = |name: &String| matches!(&at[..], [_, last] if last == name);
+            let text = self.texts.iter().find(|(name, _)| is_its_text(name));
+            let around = text.map(|(_, text)| text.literals().map(str::to_owned).collect());
+            let around: Vec<String> = around.unwrap_or_default();
+            let portable = |literal: &String| fingerprinter.portable_text(literal).into_owned();
+            let around_anywhere: Vec<String> = around.iter().map(portable).collect();
+            let around_anywhere = Some(around_anywhere).filter(|portable| *portable != around);
+            CallGap { at, around, around_anywhere }
+        };
+        ReviewedCall {
+            path: path.to_owned(),
+            grant,
+            fingerprint: exact,
+            portable,
+            is_secret: self.is_secret,
+            gaps: paths.into_iter().map(gap).collect(),
+        }
+    }
+}
+
+/// The keys and list indexes that lead to a value.
+type GapPath = Vec<String>;
+
+fn find_gaps(value: &Value, path: &mut GapPath, found: &mut Vec<GapPath>) {
+    if value.first_unknown().is_none() {
+        return;
+    }
+    let entries: Vec<(String, &Value)> = match value.reveal() {
+        Value::Map(map) if !map.keys().any(Value::has_secret) && !is_secret(value) => {
+            map.iter().map(|(key, value)| (key.to_string(), value)).collect()
+        }
+        Value::List(items) => items.iter().enumerate().map(|(at, v)| (at.to_string(), v)).collect(),
+        // The keys of a secret dictionary must not be stored, so all of it is one gap.
+        _ => return found.push(path.clone()),
+    };
+    for (key, value) in entries {
+        path.push(key);
+        find_gaps(value, path, found);
+        path.pop();
+    }
+}
+
+fn is_secret(value: &Value) -> bool {
+    matches!(value, Value::Secret(_))
+}
+
+/// Removes the value at a path. A key may be missing, because an unknown value may be `omit`.
+fn take(value: &mut Value, path: &[String]) -> Option<Value> {
+    let (key, rest) = path.split_first()?;
+    match value {
+        Value::Map(map) => {
+            let map = std::sync::Arc::make_mut(map);
+            let at = map.keys().position(|other| other.to_string() == *key)?;
+            if rest.is_empty() {
+                map.shift_remove_index(at).map(|(_, value)| value)
+            } else {
+                take(map.get_index_mut(at)?.1, rest)
+            }
+        }
+        Value::List(items) => {
+            let item = std::sync::Arc::make_mut(items).get_mut(key.parse::<usize>().ok()?)?;
+            if rest.is_empty() { Some(std::mem::take(item)) } else { take(item, rest) }
+        }
+        _ => None,
+    }
+}
+
+/// What a task may do if it is called as reviewed. Each grant includes those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Grant {
+    /// Make the changes that the plan lists. A command may not run with other arguments.
+    ListedChanges,
+    /// Also bring its resources to the declared state, because an earlier step may have changed
+    /// them. This destroys nothing that the plan does not list.
+    DeclaredState,
+    /// Do whatever these arguments ask for. The plan shows them instead of changes.
+    Arguments,
+}
+
+/// A call as a plan stores it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ReviewedCall {
+    /// The task's identity, as in `PlannedTask::path`.
+    path: String,
+    /// What the task may do.
+    pub grant: Grant,
+    /// The fingerprint of the call without its gaps.
+    fingerprint: String,
+    /// The same without the path of the repository's clone, if the call contains that path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    portable: Option<String>,
+    /// True if the fingerprints are those of a secret.
+    #[serde(default, rename = "secret", skip_serializing_if = "Not::not")]
+    is_secret: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    gaps: Vec<CallGap>,
+}
+
+/// A value that is known only after apply.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+struct CallGap {
+    at: GapPath,
+    /// The known parts of a text, with an unknown part between each two. Empty for any value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    around: Vec<String>,
+    /// The same without the path of the repository's clone, if they contain it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    around_anywhere: Option<Vec<String>>,
+}
+
+impl CallGap {
+    fn accepts(&self, filling: Option<&Value>, fingerprinter: &Fingerprinter) -> bool {
+        if self.around.is_empty() {
+            return true;
+        }
+        let Some(text) = filling.map(ToString::to_string) else { return false };
+        let matches = |literals: &[String], text: &str| {
+            let mut pattern = Text::default();
+            for (index, literal) in literals.iter().enumerate() {
+                if index > 0 {
+                    pattern.push_gap(Gap::Unknown);
+                }
+                pattern.push_str(literal);
+            }
+            pattern.matches(text)
+        };
+        matches(&self.around, &text)
+            || (self.around_anywhere.as_ref())
+                .is_some_and(|around| matches(around, &fingerprinter.portable_text(&text)))
+    }
+}
+
+/// A call, and the hosts that make it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct HostCalls {
+    /// The call.
+    #[serde(flatten)]
+    pub call: ReviewedCall,
+    /// The names of the hosts, sorted.
+    pub hosts: Vec<String>,
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,102 @@
+//! Finds the reviewed calls that an actual call matches.
+
+use super::{Call, GapPath, Grant, HostCalls, ReviewedCall};
+use crate::fingerprint::Fingerprinter;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+/// The calls of a plan by host and task path.
+#[derive(Default)]
+pub struct CallIndex(HashMap<String, HashMap<String, Vec<Arc<ReviewedCall>>>>);
+
+impl CallIndex {
+    /// Indexes the calls of a plan.
+    pub fn new(calls: impl IntoIterator<Item = HostCalls>) -> CallIndex {
+        let mut index = CallIndex::default();
+        for HostCalls { call, hosts } in calls {
+            let call = Arc::new(call);
+            for host in hosts {
+                let tasks = index.0.entry(host).or_default();
+                tasks.entry(call.path.clone()).or_default().push(call.clone());
+            }
+        }
+        index
+    }
+
+    /// Returns a task's calls for a host, apart from those that grant more than `highest`.
+    pub(crate) fn of_task(&self, host: &str, path: &str, highest: Grant) -> TaskCalls {
+        let calls = self.0.get(host).and_then(|tasks| tasks.get(path)).into_iter().flatten();
+        TaskCalls::new(calls.filter(|call| call.grant <= highest))
+    }
+
+    /// Returns the paths of the tasks that a new plan calls with other known values than this one.
+    /// Calls that differ in what is unknown are compared when they run.
+    pub(crate) fn changed_tasks<'n>(&self, new: &'n CallIndex, host: &str) -> Vec<&'n str> {
+        let has_changed = |(path, calls): &(&String, &Vec<Arc<ReviewedCall>>)| {
+            let saved = self.of_task(host, path, Grant::Arguments);
+            calls.iter().any(|call| saved.contradicts(call))
+        };
+        let tasks = new.0.get(host).into_iter().flatten();
+        let mut paths: Vec<&str> = tasks.filter(has_changed).map(|(path, _)| &**path).collect();
+        paths.sort_unstable();
+        paths
+    }
+}
+
+/// The positions of a call's gaps, and whether it is secret. Calls of one shape are fingerprinted
+/// in the same way.
+type Shape = (Vec<GapPath>, bool);
+
+fn shape_of(call: &ReviewedCall) -> Shape {
+    (call.gaps.iter().map(|gap| gap.at.clone()).collect(), call.is_secret)
+}
+
+/// The reviewed calls of one task on one host, by shape and fingerprint. A loop has one per item.
+#[derive(Default)]
+pub struct TaskCalls {
+    shapes: HashMap<Shape, HashMap<String, Vec<Arc<ReviewedCall>>>>,
+    highest_grant: Option<Grant>,
+}
+
+impl TaskCalls {
+    fn new<'c>(calls: impl Iterator<Item = &'c Arc<ReviewedCall>>) -> TaskCalls {
+        let mut task = TaskCalls::default();
+        for call in calls {
+            task.highest_grant = task.highest_grant.max(Some(call.grant));
+            let by_fingerprint = task.shapes.entry(shape_of(call)).or_default();
+            for fingerprint in std::iter::once(&call.fingerprint).chain(&call.portable) {
+                by_fingerprint.entry(fingerprint.clone()).or_default().push(call.clone());
+            }
+        }
+        task
+    }
+
+    /// Returns the most that any of the calls is granted, or `None` if there are none.
+    pub fn highest_grant(&self) -> Option<Grant> {
+        self.highest_grant
+    }
+
+    /// Returns what an actual call is granted, or `None` if it was not reviewed.
+    pub fn grant(&self, call: &Call, fingerprinter: &Fingerprinter) -> Option<Grant> {
+        let grant = |((gaps, is_secret), by_fingerprint): (&Shape, &HashMap<_, Vec<_>>)| {
+            let (fingerprint, fillings) = call.split(gaps, *is_secret, fingerprinter);
+            let fingerprints = std::iter::once(&fingerprint.exact).chain(&fingerprint.portable);
+            let fills_gaps = |reviewed: &&Arc<ReviewedCall>| {
+                let mut pairs = reviewed.gaps.iter().zip(&fillings);
+                pairs.all(|(gap, filling)| gap.accepts(filling.as_ref(), fingerprinter))
+            };
+            let candidates = fingerprints.filter_map(|key| by_fingerprint.get(key)).flatten();
+            candidates.filter(fills_gaps).map(|reviewed| reviewed.grant).max()
+        };
+        self.shapes.iter().filter_map(grant).max()
+    }
+
+    /// Returns true if all calls have the shape of `new`, and none has its known values.
+    fn contradicts(&self, new: &ReviewedCall) -> bool {
+        let same_shape = self.shapes.get(&shape_of(new)).filter(|_| self.shapes.len() == 1);
+        same_shape.is_some_and(|by_fingerprint| {
+            let mut fingerprints = std::iter::once(&new.fingerprint).chain(&new.portable);
+            !fingerprints.any(|fingerprint| by_fingerprint.contains_key(fingerprint))
+        })
+    }
+}

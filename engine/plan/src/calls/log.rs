@@ -1,0 +1,53 @@
+//! Collects the calls of a run that is being planned.
+
+use super::{Call, Grant, HostCalls, ReviewedCall};
+use crate::fingerprint::Fingerprinter;
+use indexmap::IndexMap;
+use language::locks::lock;
+use std::collections::{BTreeSet, HashSet};
+use std::sync::{Arc, Mutex};
+
+/// The calls of a plan, each once for all hosts.
+#[derive(Debug)]
+pub struct CallLog {
+    fingerprinter: Arc<Fingerprinter>,
+    is_strict: bool,
+    calls: Mutex<IndexMap<ReviewedCall, BTreeSet<String>>>,
+    /// The machines on which a step has effects that the plan cannot list.
+    disturbed_machines: Mutex<HashSet<String>>,
+}
+
+impl CallLog {
+    /// Creates an empty log. A strict one grants no task its declared state.
+    pub fn new(fingerprinter: Arc<Fingerprinter>, is_strict: bool) -> CallLog {
+        CallLog {
+            fingerprinter,
+            is_strict,
+            calls: Mutex::default(),
+            disturbed_machines: Mutex::default(),
+        }
+    }
+
+    /// Records that the plan cannot list all effects of a step on this machine.
+    pub fn mark_disturbed(&self, machine: &str) {
+        lock(&self.disturbed_machines).insert(machine.to_owned());
+    }
+
+    /// Returns true if tasks on this machine are granted their declared state from now on.
+    pub fn grants_declared_state(&self, machine: &str) -> bool {
+        !self.is_strict && lock(&self.disturbed_machines).contains(machine)
+    }
+
+    /// Records a call of the task at `path` for a host.
+    pub fn record(&self, path: &str, host: &str, call: &Call, grant: Grant) {
+        let reviewed = call.to_reviewed(path, grant, &self.fingerprinter);
+        lock(&self.calls).entry(reviewed).or_default().insert(host.to_owned());
+    }
+
+    /// Takes the recorded calls.
+    pub fn take(&self) -> Vec<HostCalls> {
+        lock(&self.disturbed_machines).clear();
+        let calls = std::mem::take(&mut *lock(&self.calls)).into_iter();
+        calls.map(|(call, hosts)| HostCalls { call, hosts: hosts.into_iter().collect() }).collect()
+    }
+}

@@ -1,0 +1,159 @@
+//! The entry that a plan shows for a task whose changes it cannot predict: the module, its subject
+//! and its other arguments.
+
+use super::subject::{self, only_subject_argument, unrendered_argument};
+use crate::apply::context::{TaskContext, calls};
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS};
+use crate::vars::HostScope;
+use language::unstable::url_passwords;
+use plan::event::Status;
+use playbook::controller_actions;
+use protocol::change::{Action, Change, Field, PartialContent};
+use protocol::model::format1::read_text;
+use protocol::model::kind::Kind;
+use protocol::model::text::NOT_SHOWN;
+use protocol::unstable::private_keys;
+use protocol::value::{Map, Value};
+
+/// The text arguments that are shown for a module that is not built in. Any other may be secret.
+const PUBLIC_ARGUMENTS: [&str; 9] =
+    ["state", "name", "path", "dest", "dn", "user", "owner", "group", "mode"];
+
+/// Parts of dictionary keys, such as variable and header names, that suggest a secret value.
+const SECRET_KEY_PARTS: [&str; 5] = ["auth", "cookie", "cred", "key", "pass"];
+
+/// Adds the placeholder to a result that is known only after apply.
+pub(crate) fn add_if_unknown(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    mut result: ActionResult,
+) -> ActionResult {
+    if result.status != Status::Unknown {
+        return result;
+    }
+    let placeholder = change(ctx, scope, module, args);
+    // The placeholder replaces an action plugin's name, and a command line that differs only in
+    // quoting.
+    result.changes.retain(|change| match Kind::of(&change.kind) {
+        Kind::Action => false,
+        Kind::Command => placeholder.name.is_empty(),
+        _ => true,
+    });
+    if !result.changes.iter().any(|change| url_passwords::redact(&change.name) == placeholder.name)
+    {
+        result.changes.push(placeholder);
+    }
+    result
+}
+
+/// Returns the placeholder for a call with these arguments, and holds the current call to the text
+/// that it shows.
+pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
+    calls::show_arguments();
+    let mut redactors = vec![Redactor::for_task(args, &[], ctx.run.templates.vault()).into()];
+    redactors.extend(ctx.run.host_secrets.result_redactor(ctx.host));
+    // Returns the known text of an unknown argument, unless it must not be stored.
+    let known_text = |name: &str, value: &Value| {
+        let node = unrendered_argument(ctx, name).filter(|_| {
+            matches!(value, Value::Unknown(_)) && !scope.hidden && !has_secret_name(name)
+        })?;
+        let text = ctx.run.templates.render_partial(node, &scope.template_scope())?;
+        let text = redactors.iter().fold(text, |text, redactor| redactor.redact_text(&text));
+        let text = url_passwords::redact(&text).into_owned();
+        let pattern = read_text(&text);
+        let is_useful = pattern.literals().any(|literal| !literal.is_empty())
+            && pattern.literals().nth(1).is_some()
+            && !private_keys::is_in(&text);
+        is_useful.then(|| {
+            calls::update(|call| call.set_text(name, pattern));
+            text
+        })
+    };
+    let subject_argument = only_subject_argument(args);
+    let mut change = Change::new(Action::Run, module, subject::of(ctx, scope, args));
+    for (name, value) in args {
+        let name = name.to_string();
+        let mut field =
+            Field { name: name.clone(), before: Value::Null, after: Value::Null, partial: None };
+        if subject_argument.contains_key(name.as_str()) {
+            known_text(&name, value);
+            continue;
+        } else if name == "state" && value.as_str() == Some("absent") {
+            // Rules take this state for a removal, but with a path only `file` removes its subject.
+            if module != "file" && !["name", "pkg"].iter().any(|name| args.contains_key(*name)) {
+                field.name = "entry".into();
+            }
+            field.after = "absent".into();
+        } else if scope.hidden || name.starts_with('_') {
+            continue;
+        } else if is_withheld(ctx, scope, module, args, &name, value) {
+            field.after = NOT_SHOWN.into();
+        } else if let Some(text) = known_text(&name, value) {
+            (field.after, field.partial) = (text.into(), Some(PartialContent::Gaps));
+        } else {
+            field.after = without_secret_entries(value);
+        }
+        change.fields.push(field);
+    }
+    redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
+    change
+}
+
+fn has_secret_name(name: &str) -> bool {
+    SECRET_NAME_PARTS.iter().any(|part| name.contains(part))
+}
+
+/// Returns true if an argument may hold something that the task's real changes would not show.
+fn is_withheld(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+    name: &str,
+    value: &Value,
+) -> bool {
+    if PUBLIC_ARGUMENTS.contains(&name) || matches!(value, Value::Null | Value::Bool(_)) {
+        return false;
+    }
+    let is_built_in =
+        modules::registry::find(module).is_some() || controller_actions::find(module).is_some();
+    let traits = modules::registry::traits(module);
+    let is_world_readable = |mode: &Value| match mode.reveal() {
+        Value::Int(bits) => bits & 0o4 != 0,
+        mode => u32::from_str_radix(&mode.to_string(), 8).is_ok_and(|bits| bits & 0o4 != 0),
+    };
+    let is_private_content = (super::CONTENT_ARGUMENTS.contains(&name)
+        || traits.file_content_arguments.contains(&name))
+        && args.get("mode").is_some_and(|mode| !is_world_readable(mode));
+    let is_withheld = match ctx.evaluate_diff(scope) {
+        Some(shows_content) => !shows_content,
+        None => is_private_content,
+    };
+    let is_withheld = is_withheld || !is_built_in || traits.withheld_arguments.contains(&name);
+    if is_withheld {
+        calls::update(plan::calls::Call::mark_secret);
+    }
+    is_withheld
+}
+
+/// Returns a value without the dictionary entries that look like credentials.
+fn without_secret_entries(value: &Value) -> Value {
+    let entry = |(key, value): (&Value, &Value)| {
+        let name = key.to_string().to_lowercase();
+        let is_credential =
+            has_secret_name(&name) || SECRET_KEY_PARTS.iter().any(|part| name.contains(part));
+        if !is_credential {
+            return (key.clone(), without_secret_entries(value));
+        }
+        calls::update(plan::calls::Call::mark_secret);
+        (key.clone(), NOT_SHOWN.into())
+    };
+    match value {
+        Value::Map(map) => map.iter().map(entry).collect::<Map>().into(),
+        Value::List(items) => Value::list(items.iter().map(without_secret_entries)),
+        other => other.clone(),
+    }
+}
