@@ -1,6 +1,7 @@
 //! What `plan` predicts, prints and saves.
 
 mod barriers;
+mod calls;
 mod checkmode;
 mod comment;
 mod delegates;

@@ -41,7 +41,7 @@ fn every_kind_of_task_is_refused_before_it_acts() {
         [("marker", ""), ("done", ""), ("library/marker.py", MARKER_MODULE)]
             .iter()
             .for_each(|(name, text)| project.write(name, text));
-        project.run(0, "plan --out plan.json");
+        project.run(0, "plan --strict --out plan.json");
         let output = project.run(5, "apply plan.json");
         assert!(
             output.contains("was stopped before a change that is not in the plan"),

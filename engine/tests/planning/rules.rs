@@ -105,7 +105,7 @@ fn a_removal_that_the_plan_cannot_determine_does_not_get_past_fail_on() {
     let conditional_removal = format!("{{{REMOVE_DATA}, when: answer.rc == 0}}");
     let output = project("", &[query, &conditional_removal])
         .run(EXIT_REJECTED, "plan -i hosts.yaml --fail-on remove");
-    assert!(output.contains("may remove file"), "{output}");
+    assert!(output.contains("may remove directory"), "{output}");
 
     let hidden = "{file: {path: '{{ playbook_dir }}/data', state: '{{ answer.stdout }}'}}";
     let project = project("", &[query, hidden, CREATE_MARKER]);

@@ -222,7 +222,7 @@ fn known_loop_items_are_enforced() {
     let output = plan();
     assert!(
         output.contains("+ file [site]/out/one  content \"one\", mode 0644")
-            && output.contains("? copy [site]/out/two"),
+            && output.contains("file [site]/out/two  content \"two\""),
         "{output}"
     );
     assert!(site.engine(&["apply", "plan.json"]).starts_with("exit 0"));

@@ -71,7 +71,7 @@ fn only_targeted_resources_are_planned_and_applied() {
     let plan = engine(0, &["plan", "--target", &target("etc/if")]);
     assert!(
         plan.contains("may run: its condition depends on said.")
-            && plan.contains("? copy /out/a/etc/if  #"),
+            && plan.contains("? copy /out/a/etc/if  content"),
         "{plan}"
     );
     let output = engine(3, &["apply", "--yes", "--target", &target("etc/if")]);

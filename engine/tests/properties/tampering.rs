@@ -1,5 +1,6 @@
 //! Even if the host is altered between plan and apply, or during the apply, no unreviewed change is
-//! made.
+//! made: none at all under `--strict`, and otherwise only those that the apply reports, which remove
+//! nothing.
 //!
 //! The oracle is an undisturbed apply of the same playbook. A script runs before each task: it
 //! copies the host's directory, may alter the original, and copies it again. Comparing consecutive
@@ -29,7 +30,13 @@ type Transition = (usize, String, &'static str, String, String);
 fn random_task(rng: &mut Rng, number: usize) -> Value {
     let mut file = || format!("{{{{ playbook_dir }}}}/host/f{}", rng.below(FILES));
     let (path, other) = (file(), file());
-    match rng.below(7) {
+    // A conditional task has its own file, because later tasks could not know a shared one.
+    let own_file = format!("{{{{ playbook_dir }}}}/host/c{number}");
+    let condition = format!("hook.stdout == '' and {}", rng.below(4) > 0);
+    match rng.below(10) {
+        7 => json!({"copy": {"dest": own_file, "content": "conditional\n"}, "when": condition}),
+        8 => json!({"file": {"path": own_file, "state": "absent"}, "when": condition}),
+        9 => json!({"copy": {"dest": path, "content": "delegated\n"}, "delegate_to": "other"}),
         0 => json!({"copy": {"dest": path, "content": format!("task {number}\n")}}),
         1 => json!({"file": {"path": path, "state": "absent"}}),
         2 => {
@@ -48,7 +55,10 @@ fn random_task(rng: &mut Rng, number: usize) -> Value {
 }
 
 fn random_tamper_command(rng: &mut Rng) -> String {
-    let file = format!("f{}", rng.below(FILES));
+    let file = match rng.below(3) {
+        0 => format!("c{}", rng.below(TASKS)),
+        _ => format!("f{}", rng.below(FILES)),
+    };
     match rng.below(5) {
         0 => format!("rm -f {file}"),
         1 => format!("echo theirs >> {file}"),
@@ -60,19 +70,23 @@ fn random_tamper_command(rng: &mut Rng) -> String {
 
 fn planned_project(seed: u64) -> Project {
     let mut rng = Rng(seed);
-    let hook =
-        |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false});
+    let hook = |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false, "register": "hook"});
     let tasks: Vec<Value> =
         (0..TASKS).flat_map(|number| [hook(number), random_task(&mut rng, number)]).collect();
     let site = json!([{"hosts": "localhost", "gather_facts": false, "tasks": tasks}]).to_string();
     let project = Project::new(&[
         ("site.yaml", &site),
+        ("hosts", "localhost ansible_connection=local\nother ansible_connection=local"),
         ("hook", HOOK),
         ("mark", MARK_SCRIPT),
         ("host/f0", "zero\n"),
         ("host/f1", "one\n"),
     ]);
-    project.run(0, "plan --out plan.json");
+    // If these might be created, `find` would be unknown, and the plan would list any removal.
+    for number in 0..TASKS {
+        project.write(&format!("host/c{number}"), ["conditional\n", "other\n"][number % 2]);
+    }
+    project.run(0, "plan -i hosts --out plan.json");
     project
 }
 
@@ -109,7 +123,7 @@ fn transitions(project: &Project) -> BTreeSet<Transition> {
 
 #[test]
 fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
-    let (mut completed, mut refused_up_front, mut refused_midway) = (0, 0, 0);
+    let (mut completed, mut refused_up_front, mut refused_midway, mut allowed) = (0, 0, 0, 0);
     for seed in 0..SEEDS {
         let undisturbed = planned_project(seed);
         undisturbed.run(0, "apply --yes plan.json");
@@ -126,10 +140,20 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
         for _ in 0..2 {
             project.write(&format!("tamper-{}", rng.below(TASKS)), random_tamper_command(&mut rng));
         }
-        let (code, output) = project.try_run("apply --yes plan.json", &[]);
-        let unreviewed: Vec<Transition> =
-            transitions(&project).difference(&reviewed).cloned().collect();
-        assert_eq!(unreviewed, [], "seed {seed}\n{output}");
+        let strict = if seed % 3 == 0 { "" } else { " --strict" };
+        let (code, output) = project.try_run(&format!("apply --yes plan.json{strict}"), &[]);
+        let uses = output.split_once("Not in the plan, but").map_or("", |(_, uses)| uses);
+        assert!(strict.is_empty() || uses.is_empty(), "seed {seed}\n{output}");
+        allowed += usize::from(!uses.is_empty());
+        let is_reported = |(task, name, _, _, new): &Transition| {
+            let is_command =
+                *name == format!("ran-{task}") && uses.contains(&format!("mark {task}"));
+            new != "missing" && (is_command || uses.contains(&format!("host/{name}:")))
+        };
+        let made = transitions(&project);
+        let unreviewed: Vec<&Transition> =
+            made.difference(&reviewed).filter(|transition| !is_reported(transition)).collect();
+        assert!(unreviewed.is_empty(), "seed {seed}: {unreviewed:?}\n{output}");
         match code {
             Some(0) => completed += 1,
             Some(5) if output.contains("nothing is changed there") => refused_up_front += 1,
@@ -138,7 +162,7 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
         }
     }
     assert!(
-        completed > 0 && refused_up_front > 0 && refused_midway > 0,
-        "{completed}, {refused_up_front}, {refused_midway}"
+        completed > 0 && refused_up_front > 0 && refused_midway > 0 && allowed > 0,
+        "{completed}, {refused_up_front}, {refused_midway}, {allowed}"
     );
 }

@@ -15,6 +15,7 @@ mod python_modules;
 mod resume;
 mod rules;
 mod snapshots;
+mod tampering;
 mod tools;
 mod undo;
 

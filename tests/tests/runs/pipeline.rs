@@ -260,8 +260,8 @@ fn seventeen_days_of_a_small_team() {
     team.plan(&[]).expect_exit(0);
     hosts.unplug(1).unwrap();
     let began = Instant::now();
-    let refused = team.apply(&[]).expect_exit(5);
-    assert_output_contains(&refused, &["web-2 cannot be reached now"]);
+    let refused = team.apply(&[]).expect_exit(4);
+    assert_output_contains(&refused, &["unreachable", "web-2", "--resume"]);
     assert_output_lacks(&refused, "no such change is needed");
     assert!(began.elapsed() < Duration::from_secs(30), "{:?}", began.elapsed());
     hosts.plug(1).unwrap();

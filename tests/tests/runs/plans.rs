@@ -299,3 +299,54 @@ fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
         "session optional pam_permit.so\n# Reviewed\nactive\n"
     );
 }
+
+/// The package lists and a crashing service change state by themselves, and the plan knows neither the
+/// new user's shell nor whether it is created.
+const RESTLESS: &str = r#"
+- hosts: all
+  become: true
+  gather_facts: false
+  tasks:
+    - apt: {update_cache: true}
+    - {shell: command -v bash, register: found, changed_when: false}
+    - user: {name: ann, shell: "{{ found.stdout }}", groups: [sudo], append: true}
+    - {user: {name: bob}, when: found.rc == 0}
+    - authorized_key: {user: "{{ item }}", key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHZzdGVzdHZzdGVzdHZzdGVzdHZzdGVzdHZzdGVz test}
+      loop: [ann, bob]
+    - copy: {dest: /etc/healthy, content: ""}
+    - systemd: {name: fragile, state: restarted}
+    - apt: {update_cache: true}
+"#;
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_saved_plan_applies_although_passing_state_has_changed() {
+    let hosts = Hosts::for_test(1, &[]);
+    hosts.sh(
+        0,
+        "printf '[Service]\\nRestart=always\\nRestartSec=1h\\nExecStart=/bin/sh -c \"test -e /etc/healthy && sleep infinity\"\\n' \
+         >/etc/systemd/system/fragile.service; systemctl daemon-reload; systemctl start fragile
+         until [ $(systemctl show -P SubState fragile) = auto-restart ]; do sleep 0.1; done
+         rm -rf /etc/apt/sources.list.d/*; : >/etc/apt/sources.list; touch -d '2 hours ago' /var/lib/apt/lists",
+    );
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
+    write("hosts.yaml", &hosts.inventory("ubuntu"));
+    write("site.yaml", RESTLESS);
+    let engine = |args: &[&str]| Program::engine(args, directory.path(), directory.path()).run();
+
+    let plan =
+        engine(&["plan", "-i", "hosts.yaml", "--strict", "--out", "plan.json"]).expect_exit(0);
+    assert!(plan.out.contains("sudo") && plan.out.contains("+ user bob"), "{}", plan.out);
+    hosts.sh(
+        0,
+        "apt-get -qq update; touch /var/lib/apt/lists; sed -i /^Restart=/d /etc/systemd/system/fragile.service
+         systemctl daemon-reload; systemctl restart fragile
+         until systemctl -q is-failed fragile; do sleep 0.1; done",
+    );
+    engine(&["apply", "--yes", "plan.json"]).expect_exit(0);
+    assert_eq!(
+        hosts.sh(0, "systemctl is-active fragile; cat ~ann/.ssh/authorized_keys ~bob/.ssh/authorized_keys | wc -l"),
+        "active\n2\n"
+    );
+}

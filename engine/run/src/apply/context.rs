@@ -178,6 +178,19 @@ impl TaskContext<'_> {
         *self.started.get_or_init(start).await
     }
 
+    /// Like `start`, but also keeps the items of a loop from overtaking each other. Returns false if
+    /// the item or the task has to be prepared again for that.
+    pub(crate) async fn start_in_order(&self, scope: &HostScope) -> bool {
+        if self.task.looped.is_some() {
+            self.items_run_sequentially.store(true, Ordering::Relaxed);
+            if let Some(pending) = &scope.pending {
+                pending.invalidate();
+                return false;
+            }
+        }
+        self.start().await
+    }
+
     /// Returns true if the assumptions under which a request was speculatively rendered from this
     /// scope still hold. If not, later items of the loop are held back too, and run one by one.
     pub(crate) fn may_send(&self, scope: &HostScope) -> bool {

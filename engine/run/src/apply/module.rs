@@ -306,7 +306,7 @@ pub(crate) async fn mark_changes_unknown(
     args: &Map,
     reason: &str,
 ) {
-    if !ctx.start().await {
+    if !ctx.start_in_order(scope).await {
         return;
     }
     let path = modules::registry::written_path(&ctx.task.action.module, args)

@@ -36,10 +36,10 @@ impl TaskContext<'_> {
         let work = async {
             let outcome = self.possible_outcome(scope, reason);
             let module = short_name(&self.task.action.module);
+            if affects_later_tasks {
+                without_executing(|| add_host::record_if_conditional(self, scope, module));
+            }
             if !subject::module_may_change_host(module) {
-                if affects_later_tasks {
-                    without_executing(|| add_host::record_if_conditional(self, scope, module));
-                }
                 return outcome;
             }
             if affects_later_tasks && let Some(result) = self.simulate(scope, module).await {
@@ -79,7 +79,7 @@ impl TaskContext<'_> {
         let can_simulate = self.run.mode.is_plan()
             && self.run.options.targets.is_empty()
             && (runs_only_on_host || content::may_send_content(module));
-        if !can_simulate || !self.start().await {
+        if !can_simulate || !self.start_in_order(scope).await {
             return None;
         }
         // Check mode might not reach the task, so neither its lookups nor `check_mode: false` apply.

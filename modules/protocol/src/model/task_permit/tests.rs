@@ -50,6 +50,10 @@ fn only_what_the_plan_left_open_may_differ() {
     let tree = || change(Update, "directory /a", &[(DIRECTORY_CONTENTS_FIELD, "?", "owned by me")]);
     let removal = |label, before| change(Delete, label, &[("state", before, "absent")]);
     let rows = [
+        (unit("activating", "restarted"), unit("failed", "started"), true),
+        (unit("active", "restarted"), unit("failed", "started"), true),
+        (unit("active", "restarted"), unit("inactive", "started"), false),
+        (unit("failed", "started"), unit("active", "stopped"), false),
         (file(Update, "1", "2"), file(Update, "1", "2"), true),
         (file(Update, "1", "2"), file(Update, "0", "2"), false),
         (file(Update, "1", "2"), file(Update, "1", "3"), false),

@@ -1,0 +1,250 @@
+//! A saved plan holds each task to its reviewed arguments, and does not refuse on a guess.
+
+use crate::support::project::Project;
+
+const REFUSED: &str = "was stopped before a change that is not in the plan";
+const ALLOWED: &str = "Not in the plan, but needed after";
+
+/// Makes `probe.rc` and `probe.stdout` unknown in a plan.
+const PROBE: &str = "\n    - {command: echo x, register: probe, changed_when: false}";
+
+fn read(project: &Project, name: &str) -> String {
+    project.lines(name).join("\n")
+}
+
+#[test]
+fn known_arguments_are_shown_and_enforced_whatever_else_is_unknown() {
+    let value = "{{ lookup('env', 'DATABASE') }}";
+    for task in [
+        format!("{{copy: {{dest: out, content: \"{value}\"}}, when: probe.rc == 0}}"),
+        format!(
+            "{{copy: {{dest: \"ou{{{{ 't' * probe.stdout | length }}}}\", content: \"{value}\"}}}}"
+        ),
+        format!(
+            "{{lineinfile: {{path: out, line: \"{value}\", create: \"{{{{ probe.rc == 0 }}}}\"}}}}"
+        ),
+        format!(
+            "{{copy: {{dest: out, content: \"{value}\"}}, loop: \"{{{{ probe.stdout_lines }}}}\"}}"
+        ),
+        format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}, when: probe.rc == 0}}"),
+        format!(
+            "{{block: [{{command: 'false'}}], rescue: [{{copy: {{dest: out, content: \"{value}\"}}}}]}}"
+        ),
+        "{include_tasks: more.yaml, when: probe.rc == 0}".to_owned(),
+    ] {
+        let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
+        project.write("more.yaml", format!("- copy: {{dest: out, content: \"{value}\"}}"));
+        let plan = project.run_with(0, "plan --out plan.json", &[("DATABASE", "staging")]);
+        assert!(plan.contains("staging"), "{task}\n{plan}");
+        project.run_with(5, "apply plan.json", &[("DATABASE", "live")]);
+        assert!(!project.path("out").exists(), "{task}");
+        project.run_with(0, "apply plan.json", &[("DATABASE", "staging")]);
+        assert_eq!(read(&project, "out"), "staging", "{task}");
+    }
+}
+
+#[test]
+fn arguments_that_change_during_the_apply_are_refused() {
+    // The plan takes this command for one that changes nothing.
+    let switch = "
+    - {command: sh switch, changed_when: false}
+    - {slurp: {src: value}, register: file}";
+    let value = "{{ file.content | b64decode }}";
+    for task in [
+        format!("{{copy: {{dest: out, content: \"{value}\"}}, when: probe.rc == 0}}"),
+        format!("{{copy: {{dest: \"out{{{{ probe.stderr }}}}\", content: \"{value}\"}}}}"),
+        "{template: {dest: \"out{{ probe.stderr }}\", src: out.j2}}".to_owned(),
+        format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}}}"),
+        format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}, changed_when: false}}"),
+        format!("{{shell: {{cmd: \"cat > out{{{{ probe.stderr }}}}\", stdin: \"{value}\"}}}}"),
+    ] {
+        for (script, code) in [("printf live > value", 5), ("true", 0)] {
+            let project = Project::with_tasks(&format!("{PROBE}{switch}\n    - {task}"));
+            [("value", "staging"), ("switch", script), ("out.j2", value)]
+                .iter()
+                .for_each(|(name, text)| project.write(name, text));
+            project.run(0, "plan --out plan.json");
+            let output = project.run(code, "apply plan.json");
+            assert_eq!(output.contains(REFUSED), code == 5, "{task}\n{output}");
+            assert_eq!(read(&project, "out"), if code == 5 { "" } else { "staging" }, "{task}");
+        }
+    }
+}
+
+#[test]
+fn a_conditional_task_is_pending_only_if_the_host_differs() {
+    let project = Project::with_tasks(&format!(
+        "{PROBE}
+    - {{file: {{path: etc, state: directory}}, when: probe.rc == 0}}
+    - {{copy: {{dest: etc/one, content: one}}, when: probe.rc == 0, notify: Reload}}
+    - {{copy: {{dest: 'etc/{{{{ item }}}}', content: x}}, loop: [a, b], when: item == 'a' or probe.rc == 0}}
+    - {{command: touch made, args: {{creates: made}}, when: probe.rc == 0}}
+    - copy: {{dest: etc/two, content: two}}
+      retries: '{{{{ 4 | random + 1 }}}}'
+      delay: '{{{{ 4 | random }}}}'
+      timeout: '{{{{ 4 | random + 60 }}}}'
+  handlers:
+    - {{name: Reload, command: 'true'}}"
+    ));
+    project.run(2, "plan --detailed-exitcode --out plan.json");
+    project.run(0, "apply --strict plan.json");
+    project.run(0, "plan --detailed-exitcode");
+    std::fs::remove_file(project.path("etc/a")).unwrap();
+    let plan = project.run(2, "plan --detailed-exitcode");
+    assert!(plan.contains("1 to create.") && !plan.contains('?'), "{plan}");
+}
+
+/// A converged project whose first task rewrites and removes what later tasks manage.
+fn disturbed_project(later_tasks: &str) -> Project {
+    let project = Project::with_tasks(&format!("\n    - command: sh installer{later_tasks}"));
+    project.write("installer", "rm gone; echo theirs > settings; echo precious > stray");
+    [("gone", "kept"), ("settings", "ours")]
+        .iter()
+        .for_each(|(name, text)| project.write(name, text));
+    project
+}
+
+#[test]
+fn after_a_command_a_task_restores_what_it_declares() {
+    let tasks = "
+    - {copy: {dest: settings, content: ours}, notify: Reload}
+    - copy: {dest: gone, content: kept}
+  handlers:
+    - {name: Reload, command: touch reloaded}";
+    let project = disturbed_project(tasks);
+    let plan = project.run(0, "plan --out plan.json");
+    assert_eq!(plan.matches("may also restore").count(), 1, "{plan}");
+    let output = project.run(0, "apply plan.json");
+    let uses: Vec<&str> = output.split(ALLOWED).nth(1).unwrap().lines().skip(1).take(3).collect();
+    let uses: Vec<&str> = uses.iter().map(|line| line.split("  #").next().unwrap()).collect();
+    assert_eq!(
+        uses,
+        [
+            "  localhost  file settings: to change (content)",
+            "  localhost  file gone: to create",
+            "  localhost  command touch reloaded: to run"
+        ]
+    );
+    assert_eq!([read(&project, "settings"), read(&project, "gone")], ["ours", "kept"]);
+    assert!(project.path("reloaded").exists());
+
+    for (plan, apply) in [("--strict", ""), ("", " --strict"), ("--fail-on change", "")] {
+        let project = disturbed_project(tasks);
+        project.run(0, format!("plan --out plan.json {plan}").trim_end());
+        let output = project.run(5, &format!("apply plan.json{apply}"));
+        assert!(output.contains(REFUSED) && read(&project, "settings") == "theirs", "{output}");
+    }
+}
+
+#[test]
+fn the_allowance_covers_no_unlisted_destruction() {
+    for task in [
+        "file: {path: stray, state: absent}",
+        "file: {path: current, src: x, state: link, force: true}",
+    ] {
+        let project = disturbed_project(&format!("\n    - {task}"));
+        project.write("installer", "echo precious > stray; rm current; echo precious > current");
+        std::os::unix::fs::symlink("x", project.path("current")).unwrap();
+        project.run(0, "plan --out plan.json");
+        project.run(5, "apply plan.json");
+        assert_eq!([read(&project, "stray"), read(&project, "current")], ["precious"; 2]);
+    }
+    // This removal is listed, although the file has other content by then.
+    let project = disturbed_project("\n    - file: {path: settings, state: absent}");
+    project.run(0, "plan --out plan.json");
+    project.run(0, "apply plan.json");
+    assert!(!project.path("settings").exists());
+}
+
+#[test]
+fn tasks_before_any_command_have_no_allowance() {
+    let project =
+        Project::with_tasks("\n    - copy: {dest: settings, content: ours}\n    - command: 'true'");
+    let plan = project.run(0, "plan --out plan.json");
+    assert!(!plan.contains("may also restore"), "{plan}");
+}
+
+#[test]
+fn arguments_of_unknown_tasks_reveal_no_secret() {
+    let project = Project::with_tasks(&format!(
+        "{PROBE}
+    - user: {{name: '{{{{ probe.stdout }}}}', password: canary-1}}
+    - copy: {{dest: '{{{{ probe.stdout }}}}', content: canary-2, mode: '0600'}}
+    - {{copy: {{dest: '{{{{ probe.stdout }}}}', content: 'canary-3 {{{{ probe.rc }}}}'}}, no_log: true}}
+    - {{copy: {{dest: '{{{{ probe.stdout }}}}', content: 'canary-4 {{{{ probe.rc }}}}'}}, diff: false}}
+    - get_url: {{url: 'https://ann:canary-5@example.invalid/{{{{ probe.stdout }}}}', dest: x, headers: {{Authorization: canary-6}}}}
+    - {{mine: {{name: shown, value: canary-7}}, when: probe.rc == 0}}
+    - {{lineinfile: {{path: '{{{{ probe.stdout }}}}', line: '{{{{ hidden }}}} {{{{ probe.rc }}}}'}}, vars: {{hidden: canary-8}}}}"
+    ));
+    project.write("library/mine.py", "#!/bin/sh\necho '{}'\n");
+    let text =
+        project.run(0, "plan --sensitive hidden --out plan.json") + &read(&project, "plan.json");
+    assert!(text.contains("mine shown") && !text.contains("canary"), "{text}");
+}
+
+#[test]
+fn plays_are_planned_for_their_possible_hosts() {
+    for (task, pattern) in [
+        ("group_by: {key: 'install_{{ probe.stdout }}'}", "install_x"),
+        ("group_by: {key: '{{ probe.stdout }}'}", "x"),
+        ("group_by: {key: '{{ probe.stdout }}', parents: [workers]}", "workers:!other"),
+        ("{group_by: {key: chosen}, when: probe.rc == 0}", "chosen"),
+        (
+            "{add_host: {name: new, groups: late, ansible_connection: local}, when: probe.rc == 0}",
+            "late",
+        ),
+        (
+            "add_host: {name: new, groups: late, ansible_connection: local, id: '{{ probe.rc }}'}",
+            "late",
+        ),
+    ] {
+        let project = Project::new(&[
+            ("hosts", "one ansible_connection=local\n[other]\ntwo ansible_connection=local"),
+            (
+                "site.yaml",
+                &format!(
+                    "- hosts: one\n  gather_facts: false\n  tasks:{PROBE}\n    - {task}
+- hosts: {pattern}\n  gather_facts: false\n  tasks: [{{copy: {{dest: out, content: joined}}}}]
+- hosts: other\n  gather_facts: false\n  tasks: [{{copy: {{dest: 'of-{{{{ inventory_hostname }}}}', content: x}}}}]"
+                ),
+            ),
+        ]);
+        let plan = project.run(0, "plan -i hosts --out plan.json");
+        assert!(plan.contains("joined") && !plan.contains("of-one"), "{task}\n{plan}");
+        project.run(0, "apply plan.json");
+        assert_eq!(read(&project, "out"), "joined", "{task}");
+    }
+}
+
+#[test]
+fn a_rescue_may_use_the_failure_and_run_once_on_any_host() {
+    let project = Project::new(&[
+        ("hosts", "one ansible_connection=local\ntwo ansible_connection=local"),
+        (
+            "site.yaml",
+            "- hosts: all
+  gather_facts: false
+  tasks:
+    - block:
+        - {command: 'test {{ inventory_hostname }} = one', register: result}
+      rescue:
+        - copy: {dest: out, content: \"{{ ansible_failed_result.rc | default(0) }} {{ result is failed }}\"}
+          run_once: true",
+        ),
+    ]);
+    project.run(0, "plan -i hosts --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!(read(&project, "out"), "1 True");
+}
+
+#[test]
+fn a_failure_that_a_command_may_prevent_does_not_fail_the_plan() {
+    let with_task = |task: &str| {
+        let project =
+            Project::with_tasks(&format!("\n    - command: mkdir -p other\n    - {task}"));
+        project.try_run("plan", &[])
+    };
+    let (code, plan) = with_task("lineinfile: {path: missing, line: x}");
+    assert!(code == Some(0) && plan.contains("fails unless an earlier"), "{plan}");
+    assert_eq!(with_task("lineinfile: {path: site.yaml, line: x, regexp: '('}").0, Some(3));
+}
