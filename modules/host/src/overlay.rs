@@ -320,9 +320,21 @@ impl Overlay {
         match object {
             HostObject::Path(_) => self.possible_creator_of(object),
             _ => self
-                .possible_creator_of(object)
+                .writer_of_unit_file(object)
+                .or_else(|| self.possible_creator_of(object))
                 .or_else(|| self.possible_creator_of(HostObject::Other)),
         }
+    }
+
+    /// If `object` is a unit, returns the description of the task that may write its file.
+    fn writer_of_unit_file(&self, object: HostObject<'_>) -> Option<&str> {
+        let HostObject::Unit(name) = object else { return None };
+        let is_its_file = |path: &Path| {
+            path.iter().any(|part| part == "systemd" || part == "init.d")
+                && creators::is_unit_file_of(path, name)
+        };
+        let mut files = self.unknown_content.iter();
+        files.find(|(path, _)| is_its_file(path)).map(|(_, description)| description.as_str())
     }
 
     /// Returns true if the plan starts a service, which may create its own files.

@@ -300,8 +300,8 @@ fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
     );
 }
 
-/// The package lists and a crashing service change state by themselves, and the plan knows neither the
-/// new user's shell nor whether it is created.
+/// The package lists and a crashing service change state by themselves, and the plan knows only parts of
+/// the new units and users.
 const RESTLESS: &str = r#"
 - hosts: all
   become: true
@@ -309,6 +309,10 @@ const RESTLESS: &str = r#"
   tasks:
     - apt: {update_cache: true}
     - {shell: command -v bash, register: found, changed_when: false}
+    - copy: {dest: /etc/systemd/system/gap.service, content: "[Service]\nExecStart={{ found.stdout }} -c 'sleep infinity'\n"}
+    - copy: {dest: /etc/systemd/system/maybe.service, content: "[Service]\nExecStart=/bin/sleep infinity\n"}
+      when: found.rc == 0
+    - {systemd: {name: "{{ item }}", state: started, daemon_reload: true}, loop: [gap, maybe]}
     - user: {name: ann, shell: "{{ found.stdout }}", groups: [sudo], append: true}
     - {user: {name: bob}, when: found.rc == 0}
     - authorized_key: {user: "{{ item }}", key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHZzdGVzdHZzdGVzdHZzdGVzdHZzdGVzdHZzdGVz test}
@@ -346,7 +350,7 @@ fn a_saved_plan_applies_although_passing_state_has_changed() {
     );
     engine(&["apply", "--yes", "plan.json"]).expect_exit(0);
     assert_eq!(
-        hosts.sh(0, "systemctl is-active fragile; cat ~ann/.ssh/authorized_keys ~bob/.ssh/authorized_keys | wc -l"),
-        "active\n2\n"
+        hosts.sh(0, "systemctl is-active fragile gap maybe; cat ~ann/.ssh/authorized_keys ~bob/.ssh/authorized_keys | wc -l"),
+        "active\nactive\nactive\n2\n"
     );
 }

@@ -217,7 +217,7 @@ pub(crate) fn likeliest_package<'m>(
 
 /// Returns true if `file` is named like the unit's file or its template, ignoring the extension and
 /// the instance.
-fn is_unit_file_of(file: &Path, unit: &str) -> bool {
+pub(super) fn is_unit_file_of(file: &Path, unit: &str) -> bool {
     let stem = |name: &str| {
         name.split_once('.')
             .map_or(name, |(stem, _)| stem)

@@ -401,7 +401,7 @@ impl Host {
     }
 
     /// Returns the text that the plan has written to a resolved path.
-    fn planned_text(&self, resolved: &Path) -> Option<String> {
+    pub(crate) fn planned_text(&self, resolved: &Path) -> Option<String> {
         match self.overlay.lookup(resolved) {
             OverlayEntry::Present(Node { kind: NodeKind::File(bytes), .. }) => {
                 String::from_utf8(bytes.to_vec()).ok()

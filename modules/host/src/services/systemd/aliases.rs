@@ -50,8 +50,14 @@ impl Units<'_> {
         });
         for directory in self.unit_directories() {
             for file in std::iter::once(name).chain(template.as_deref()) {
-                if let Ok(Some(content)) = self.host.files().read(&directory.join(file)) {
+                let path = directory.join(file);
+                if let Ok(Some(content)) = self.host.files().read(&path) {
                     return Some(String::from_utf8_lossy(&content).into_owned());
+                }
+                // A plan may have written the file with gaps for unknown values.
+                let resolved = self.host.files().resolve_symlinks(&path).ok();
+                if let Some(text) = resolved.and_then(|path| self.host.planned_text(&path)) {
+                    return Some(text);
                 }
             }
         }
