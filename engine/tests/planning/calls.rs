@@ -248,3 +248,22 @@ fn a_failure_that_a_command_may_prevent_does_not_fail_the_plan() {
     assert!(code == Some(0) && plan.contains("fails unless an earlier"), "{plan}");
     assert_eq!(with_task("lineinfile: {path: site.yaml, line: x, regexp: '('}").0, Some(3));
 }
+
+#[test]
+fn every_item_of_a_conditional_loop_is_planned() {
+    let task = "{file: {path: '{{ item }}', state: directory}, loop: [one, two, three], when: probe.rc == 0}";
+    for options in ["", " --lockstep"] {
+        let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
+        let plan = project.run(0, &format!("plan --out plan.json{options}"));
+        assert!(plan.contains("directory two") && plan.contains("directory three"), "{plan}");
+        project.run(0, "apply plan.json");
+        assert!(project.path("three").is_dir());
+    }
+}
+
+#[test]
+fn a_mode_that_yaml_reads_as_a_number_is_shown_in_octal() {
+    let task = "file: {path: '{{ probe.stdout }}', state: directory, mode: 0700}";
+    let plan = Project::with_tasks(&format!("{PROBE}\n    - {task}")).run(0, "plan");
+    assert!(plan.contains("0700"), "{plan}");
+}

@@ -93,6 +93,9 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
             field.after = NOT_SHOWN.into();
         } else if let Some(text) = known_text(&name, value) {
             (field.after, field.partial) = (text.into(), Some(PartialContent::Gaps));
+        } else if let (Value::Int(bits), "mode" | "directory_mode") = (value, name.as_str()) {
+            // YAML has read `0400` as a number.
+            field.after = format!("{bits:04o}").into();
         } else {
             field.after = without_secret_entries(value);
         }

@@ -405,8 +405,11 @@ impl TaskContext<'_> {
             true => scope.with_pending_step(earlier_effects.clone()),
             false => self.with_previous_result(scope, previous_result),
         };
-        if self.items_run_sequentially.load(Ordering::Relaxed) {
-            scope.pending.iter().for_each(|pending| pending.invalidate());
+        // `run_items` runs the item once the earlier ones have finished.
+        if self.items_run_sequentially.load(Ordering::Relaxed)
+            && let Some(pending) = &scope.pending
+        {
+            pending.invalidate();
             return (scope, TaskOutcome::skipped(None), Duration::ZERO);
         }
         let outcome = self.run_single(&scope).await;
