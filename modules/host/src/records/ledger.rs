@@ -14,6 +14,7 @@ mod compare;
 mod conflicts;
 mod drift;
 mod final_state;
+mod ids;
 pub mod journal;
 mod merge;
 mod model;
@@ -37,7 +38,8 @@ mod version1;
 
 pub use drift::{DriftReport, TaskDrift, UncheckedTask};
 pub use model::{Commit, TaskSummary};
-pub use parts::{FilePart, FilePartKind};
+pub use parts::FilePart;
+pub use protocol::model::resource::FilePartKind;
 pub use prune::{Orphan, Retention};
 pub use queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary};
 pub use replay::{ModuleRegistry, RunModule};

@@ -3,9 +3,14 @@
 pub mod naming;
 
 use super::kind::Kind;
+use crate::byte_text::{decode_lossless, to_raw_bytes};
 use crate::change::Change;
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+use std::ffi::OsString;
 use std::fmt;
+use std::os::unix::ffi::OsStringExt;
+use std::path::{Path, PathBuf};
 
 /// Identifies a resource, or a part of one, by the kind and name that a plan shows.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -28,6 +33,53 @@ pub struct Part {
     pub noun: String,
     /// Which one it is.
     pub name: String,
+    /// How the part is found in its file. Only the module that has run knows that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<FilePartKind>,
+}
+
+/// How a part is recognised.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FilePartKind {
+    /// The given number of consecutive lines, by their text.
+    Lines(usize),
+    /// A block, by its first marker line. The value is the digest of the last one.
+    Block(String),
+    /// A line of `authorized_keys`, by the key's data.
+    SshKey,
+    /// A cron job and the comment above it, by the job's name.
+    CronJob,
+    /// `name=value` lines, by `[section]name`.
+    Setting,
+    /// A line of a sysctl file, by the parameter's dotted name.
+    KernelParameter,
+    /// A line of an htpasswd file, by the user's name.
+    Password,
+    /// An INI section, by its name.
+    Section,
+}
+
+impl Part {
+    /// Describes a part by the words that a plan shows.
+    pub fn new(noun: &str, name: impl Into<String>) -> Part {
+        Part { noun: noun.to_owned(), name: name.into(), kind: None }
+    }
+
+    /// Identifies a part by the key that `kind` recognises it by.
+    pub fn located(kind: FilePartKind, key: String) -> Part {
+        let noun = match kind {
+            FilePartKind::Lines(_) => "line",
+            FilePartKind::Block(_) => "block",
+            FilePartKind::SshKey => "SSH key",
+            FilePartKind::CronJob => "cron job",
+            FilePartKind::Setting | FilePartKind::KernelParameter => "setting",
+            FilePartKind::Password => "password",
+            FilePartKind::Section => "section",
+        };
+        Part { kind: Some(kind), ..Part::new(noun, key) }
+    }
 }
 
 impl ResourceId {
@@ -44,6 +96,49 @@ impl ResourceId {
     /// Identifies the resource that a change affects.
     pub fn of_change(change: &Change) -> ResourceId {
         ResourceId::named(&change.kind, &*change.name)
+    }
+
+    /// Identifies whatever is at a path, which need not be UTF-8. The kind is always
+    /// [`Kind::File`], so that the identity stays the same if a directory or link takes its place.
+    pub fn of_path(path: &Path) -> ResourceId {
+        ResourceId::new(Kind::File, decode_lossless(path.as_os_str().as_encoded_bytes()))
+    }
+
+    /// Identifies a part of this resource.
+    #[must_use]
+    pub fn with_part(self, part: Part) -> ResourceId {
+        ResourceId { part: Some(part), ..self }
+    }
+
+    /// Returns the resource that contains this part; `None` if this is a whole resource.
+    pub fn container(&self) -> Option<ResourceId> {
+        let whole = || ResourceId::named(&self.kind, &*self.name).on(self.machine.as_deref());
+        self.part.is_some().then(whole)
+    }
+
+    /// Returns the container of a part, and any other resource unchanged.
+    pub fn whole(&self) -> Cow<'_, ResourceId> {
+        self.container().map_or(Cow::Borrowed(self), Cow::Owned)
+    }
+
+    /// Returns true for a whole file, directory or link.
+    pub fn is_path(&self) -> bool {
+        self.part.is_none() && self.kind().is_path()
+    }
+
+    /// Returns the path of a whole file, directory or link.
+    pub fn path(&self) -> Option<PathBuf> {
+        self.is_path().then(|| OsString::from_vec(to_raw_bytes(&self.name)).into())
+    }
+
+    /// Returns true for a resource that is neither a path nor a part.
+    pub fn is_named(&self) -> bool {
+        self.named_kind().is_some()
+    }
+
+    /// Returns the kind of a resource that is neither a path nor a part.
+    pub fn named_kind(&self) -> Option<Kind> {
+        Some(self.kind()).filter(|kind| self.part.is_none() && !kind.is_path())
     }
 
     /// Places the resource on a machine.
@@ -80,7 +175,7 @@ impl ResourceId {
 /// Describes the resource in one line: `SSH key ann in file /root/keys (on gateway)`.
 impl fmt::Display for ResourceId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(Part { noun, name }) = &self.part {
+        if let Some(Part { noun, name, .. }) = &self.part {
             write!(f, "{noun} {} in ", name.lines().next().unwrap_or_default())?;
         }
         f.write_str(&self.kind)?;
@@ -128,7 +223,7 @@ mod tests {
     #[test]
     fn descriptions_name_the_part_and_the_machine() {
         let mut id = ResourceId::new(Kind::File, "/root/keys").on(Some("gateway"));
-        id.part = Some(Part { noun: "SSH key".into(), name: "ann".into() });
+        id.part = Some(Part::new("SSH key", "ann"));
         assert_eq!(id.to_string(), "SSH key ann in file /root/keys (on gateway)");
         assert_eq!(ResourceId::new(Kind::PackageLists, "").to_string(), "package lists");
     }

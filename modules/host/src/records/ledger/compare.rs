@@ -1,9 +1,9 @@
 //! Compares paths, and managed parts of files such as lines and blocks, with their recorded state.
 //! In a plan, the planned changes count as made.
 
+use super::ids::locate_part;
 use super::model::{
-    CRONTAB_KIND, Deployment, ManagedProperties, RecordedContent, ResourceId, ResourceRecord,
-    TaskRecord, UserProfile, digest,
+    Deployment, ManagedProperties, RecordedContent, ResourceRecord, TaskRecord, UserProfile, digest,
 };
 use super::parts::PartIndex;
 use super::secret_names::MASK;
@@ -19,6 +19,7 @@ use crate::overlay::OverlayEntry;
 use formats::digest as file_digest;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::HashMap;
@@ -74,9 +75,9 @@ pub(super) fn account_name(
     id: &ResourceId,
     recorded_name: &str,
 ) -> Result<Option<String>, ModuleError> {
-    let ResourceId::Named { kind, key } = id else { return Ok(None) };
-    let is_group = Kind::of(kind) == Kind::Group;
-    let name = if digest(recorded_name) == *key {
+    let Some(kind) = id.named_kind() else { return Ok(None) };
+    let is_group = kind == Kind::Group;
+    let name = if digest(recorded_name) == id.name {
         Some(recorded_name.to_owned())
     } else {
         let text = host
@@ -89,7 +90,7 @@ pub(super) fn account_name(
         } else {
             parse_passwd(&text).into_iter().map(|user| user.name).collect()
         };
-        names.into_iter().find(|name| digest(name) == *key)
+        names.into_iter().find(|name| digest(name) == id.name)
     };
     let Some(name) = name else { return Ok(None) };
     // The crontab of a removed user remains.
@@ -173,14 +174,14 @@ impl PartIndexCache {
         deployment: &Deployment,
         id: &ResourceId,
     ) -> Result<Option<FoundPart<'_>>, ModuleError> {
-        let ResourceId::Part { container, kind, key } = id else { return Ok(None) };
-        if !self.0.contains_key(container) {
-            let name = deployment.resources.get(&**container).map_or("", |entry| &entry.name);
-            self.0.insert((**container).clone(), read_container(host, container, name)?);
+        let Some((container, kind, key)) = locate_part(id) else { return Ok(None) };
+        if !self.0.contains_key(&container) {
+            let name = deployment.resources.get(&container).map_or("", |entry| &entry.name);
+            self.0.insert(container.clone(), read_container(host, &container, name)?);
         }
         Ok(self
             .0
-            .get_mut(container)
+            .get_mut(&container)
             .and_then(Option::as_mut)
             .map(|index| FoundPart { ranges: index.find(kind, key), container: index }))
     }
@@ -193,22 +194,18 @@ impl PartIndexCache {
         id: &ResourceId,
         entry: &ResourceRecord,
     ) -> bool {
-        let exists = match id {
-            ResourceId::Path(path) => {
-                stat(host, &super::model::to_path(path)).map(|stat| stat.is_some())
-            }
-            ResourceId::Part { .. } => self
+        let exists = match (id.path(), id.named_kind()) {
+            (Some(path), _) => stat(host, &path).map(|stat| stat.is_some()),
+            (None, None) => self
                 .find(host, deployment, id)
                 .map(|found| found.is_some_and(|found| !found.ranges.is_empty())),
-            ResourceId::Named { kind, .. }
-                if matches!(Kind::of(kind), Kind::User | Kind::Group) =>
-            {
+            (None, Some(Kind::User | Kind::Group)) => {
                 account_name(host, id, &entry.name).map(|name| name.is_some())
             }
-            ResourceId::Named { kind, .. } if kind == CRONTAB_KIND => {
+            (None, Some(Kind::Crontab)) => {
                 read_container(host, id, &entry.name).map(|text| text.is_some())
             }
-            ResourceId::Named { .. } => Ok(true),
+            (None, Some(_)) => Ok(true),
         };
         exists.unwrap_or(true)
     }
@@ -225,7 +222,7 @@ impl PartIndexCache {
             return Ok(None);
         };
         let Some((container, recorded)) =
-            deployment.resources.get(container_id).zip(entry.content.as_ref())
+            deployment.resources.get(&container_id).zip(entry.content.as_ref())
         else {
             return Ok(None);
         };

@@ -1,12 +1,13 @@
 //! Finds resources that two projects declare differently, so that each apply reverses the other's.
 
 use super::drift::DriftChecker;
-use super::model::{Deployment, Ledger, ManagedProperties, ResourceId, TaskRecord};
+use super::model::{Deployment, Ledger, ManagedProperties, TaskRecord};
 use super::replay::ModuleRegistry;
 use crate::Host;
 use indexmap::IndexSet;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
 
 /// What a deployment declares, indexed to find another project's claims on the same resources.
@@ -36,7 +37,7 @@ impl<'a> ClaimIndex<'a> {
                 .task_identities
                 .extend(task.args.is_some().then_some(task.invocation_digest.as_str()));
             for claim in &task.claims {
-                if !claim.incidental || claim.id.is_named() && claim.id.container().is_none() {
+                if !claim.incidental || claim.id.is_named() {
                     *claims.declared_aspects.entry(&claim.id).or_default() |=
                         claim.managed_properties;
                 }
@@ -56,7 +57,7 @@ impl<'a> ClaimIndex<'a> {
     /// Returns true if the other project's `task` and this deployment can disagree about a
     /// resource.
     fn may_conflict(&self, task: &TaskRecord, id: &ResourceId) -> bool {
-        let file = id.container().unwrap_or(id);
+        let file = &*id.whole();
         let selects_same_line =
             line_pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
         let owns_our_file =
@@ -147,8 +148,7 @@ pub(super) fn drift_conflict_warnings(
     if drifted.is_empty() {
         return Vec::new();
     }
-    let files: HashSet<&ResourceId> =
-        drifted.iter().map(|id| id.container().unwrap_or(id)).collect();
+    let files: HashSet<_> = drifted.iter().map(ResourceId::whole).collect();
     let (our_claims, mut warnings) = (ClaimIndex::new(deployment), IndexSet::new());
     for (other, tasks) in conflicting_tasks(ledger, &our_claims) {
         for task in tasks {
@@ -157,22 +157,18 @@ pub(super) fn drift_conflict_warnings(
                 .iter()
                 .map(|claim| &claim.id)
                 .filter(|id| our_claims.may_conflict(task, id));
-            let shared: Vec<&ResourceId> = shared
-                .map(|id| id.container().unwrap_or(id))
-                .filter(|id| files.contains(id))
-                .collect();
+            let shared: Vec<_> =
+                shared.map(ResourceId::whole).filter(|id| files.contains(id)).collect();
             if shared.is_empty() {
                 continue;
             }
             let differences = DriftChecker::new(other).check(host, modules, task).differences;
-            let satisfied = shared.into_iter().filter(|id| {
-                !differences
-                    .iter()
-                    .any(|(differing, _)| differing.container().unwrap_or(differing) == *id)
-            });
+            let satisfied = shared
+                .into_iter()
+                .filter(|id| !differences.iter().any(|(differing, _)| differing.whole() == *id));
             warnings.extend(
                 satisfied
-                    .filter_map(|id| deployment.resources.get(id))
+                    .filter_map(|id| deployment.resources.get(&*id))
                     .map(|entry| conflict_warning(&entry.kind, &entry.name, other, task)),
             );
         }

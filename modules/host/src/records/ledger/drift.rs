@@ -2,9 +2,10 @@
 
 use super::compare::{self, PartIndexCache};
 use super::conflicts;
+use super::ids::named_id;
 use super::model::{
-    Deployment, DriftCheck, Ledger, ManagedProperties, ResourceId, TaskRecord, TaskStatus,
-    TaskSummary, is_path_kind,
+    Deployment, DriftCheck, Ledger, ManagedProperties, TaskRecord, TaskStatus, TaskSummary,
+    is_path_kind,
 };
 use super::replay::{self, ModuleRegistry};
 use crate::Host;
@@ -13,6 +14,7 @@ use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
+use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::unstable::withheld::withhold_content;
 use serde::{Deserialize, Serialize};
@@ -168,13 +170,13 @@ impl<'a> DriftChecker<'a> {
         }
         result.differences.retain(|(id, change)| {
             let id =
-                if change.action == Action::Create { id.container().unwrap_or(id) } else { id };
+                if change.action == Action::Create { id.whole().into_owned() } else { id.clone() };
             let fields = if change.action == Action::Update {
                 format!("{:?}", change.fields)
             } else {
                 String::new()
             };
-            self.reported.insert((id.clone(), super::model::digest(fields)))
+            self.reported.insert((id, super::model::digest(fields)))
         });
         result
     }
@@ -189,7 +191,7 @@ impl<'a> DriftChecker<'a> {
     ) -> Result<Option<Change>, ModuleError> {
         if let Some(container) = id.container() {
             let is_compared_whole =
-                self.paths.get(container).is_some_and(|(aspects, _)| aspects.content);
+                self.paths.get(&container).is_some_and(|(aspects, _)| aspects.content);
             return if is_compared_whole {
                 Ok(None)
             } else {
@@ -223,7 +225,7 @@ impl<'a> DriftChecker<'a> {
         mut change: Change,
     ) -> Option<(ResourceId, Change)> {
         if !is_path_kind(&change.kind) {
-            return Some((ResourceId::named(&change.kind, &change.name), change));
+            return Some((named_id(&change.kind, &change.name), change));
         }
         let path = Path::new(&change.name);
         let path = host

@@ -4,7 +4,7 @@ use super::compare::{self, PartIndexCache};
 use super::merge::TaskPositions;
 use super::model::{
     Deployment, DriftCheck, ManagedProperties, Origin, Permissions, RecordedContent, RemovalPolicy,
-    ResourceId, ResourceRecord, TaskRecord, TaskStatus,
+    ResourceRecord, TaskRecord, TaskStatus,
 };
 use super::policy;
 use super::replay::{self, ModuleRegistry};
@@ -13,6 +13,7 @@ use crate::Host;
 use crate::files::FileKind;
 use formats::digest;
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -119,7 +120,7 @@ impl<'r> RunActivity<'r> {
             let activity = self.resources.get(id);
             let is_in_edited_file = id
                 .container()
-                .is_some_and(|container| container.is_path() && edited.contains(container));
+                .is_some_and(|container| container.is_path() && edited.contains(&container));
             if activity.is_none() && declared.contains(id) && !is_in_edited_file {
                 continue;
             }
@@ -133,7 +134,7 @@ impl<'r> RunActivity<'r> {
                         state != PathState::Gone
                     })
                 }
-                (Some(activity), None) if activity.is_declared && id.container().is_some() => {
+                (Some(activity), None) if activity.is_declared && id.part.is_some() => {
                     containers.find(host, deployment, id).map(|found| {
                         entry.content = found
                             .and_then(|found| found.text())
@@ -286,13 +287,10 @@ impl<'r> RunActivity<'r> {
     fn may_have_altered(&self, task: &TaskRecord, position: usize) -> bool {
         let declaration = &self.declarations[position];
         let is_later = |other: Option<usize>| other.is_some_and(|other| other > position);
-        let is_altered = |id: &ResourceId| match id {
-            ResourceId::Named { kind, .. }
-                if Kind::of(kind).is_prone_to_side_effects() && is_later(self.last_side_effect) =>
-            {
-                true
-            }
-            _ => self.resources.get(id).is_some_and(|activity| is_later(activity.last_change)),
+        let is_altered = |id: &ResourceId| {
+            id.named_kind().is_some_and(Kind::is_prone_to_side_effects)
+                && is_later(self.last_side_effect)
+                || self.resources.get(id).is_some_and(|activity| is_later(activity.last_change))
         };
         let is_rewritten = |(id, mark_after_task): (&ResourceId, &Option<String>)| {
             id.path().is_some_and(|path| size_and_mtime(&path) != *mark_after_task)

@@ -1,8 +1,8 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
 use super::model::{
-    Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceId,
-    ResourceRecord, TaskRecord, TaskStatus,
+    Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceRecord,
+    TaskRecord, TaskStatus,
 };
 use super::queries::RunReport;
 use super::skipped::{RecordedTask, file_of};
@@ -10,6 +10,7 @@ use super::tracker::{Declaration, Finding};
 use indexmap::IndexMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
 
 /// For each task that a run has declared, its index in the deployment and the index of its last
@@ -283,7 +284,7 @@ fn is_container(id: &ResourceId, entry: &ResourceRecord) -> bool {
 
 /// Returns true for a claim on an edit that cannot be located in its file.
 fn is_unlocated_edit(claim: &Claim) -> bool {
-    matches!(&claim.id, ResourceId::Named { kind, .. } if kind == EDIT_KIND)
+    claim.id.kind_name() == EDIT_KIND
 }
 
 /// Updates a resource's entry. Only the run's first finding shows whether the resource existed
@@ -301,7 +302,7 @@ fn update_entry(
         .as_ref()
         .map(|old| resources.get(old).map_or(Origin::Replaced, |old| old.origin));
     let origin = match replaced {
-        _ if finding.existed && is_migrated && id.container().is_some() => Origin::Unknown,
+        _ if finding.existed && is_migrated && id.part.is_some() => Origin::Unknown,
         _ if finding.existed => Origin::Existing,
         Some(Origin::Existing) => Origin::Replaced,
         Some(origin) => origin,
@@ -375,7 +376,7 @@ fn build_task_record(
     };
     let is_kept = |claim: &&Claim| {
         (claim.incidental || has_no_claims || is_same && claim.id.is_named())
-            && claim.id.container().is_none()
+            && claim.id.part.is_none()
             && !is_placeholder(claim)
             && !is_withdrawn(claim)
     };

@@ -1,22 +1,21 @@
 //! The data in `ledger.json`, format 2.
 
-use super::parts::FilePartKind;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 pub(super) use protocol::protection::is_path_kind;
 use protocol::unstable::private_keys;
 use protocol::value::Map;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub(super) const VERSION: u32 = 2;
 
 /// The kind of the entry that represents an edit which cannot be located in its file, and therefore
 /// not undone.
 pub(super) const EDIT_KIND: &str = "edit";
-pub(super) const CRONTAB_KIND: &str = Kind::Crontab.name();
 
 /// Everything that one user's agent has recorded on a host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -68,23 +67,8 @@ pub(super) struct Deployment {
     pub(super) delegated_tasks: BTreeSet<String>,
     /// In the order in which they last ran.
     pub(super) tasks: Vec<TaskRecord>,
-    #[serde(with = "indexmap::map::serde_seq")]
+    #[serde(with = "super::ids")]
     pub(super) resources: IndexMap<ResourceId, ResourceRecord>,
-}
-
-/// The key under which the ledger stores a resource. It does not depend on how a task spells the
-/// name, and reveals no secret in it.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum ResourceId {
-    /// A file, directory or link, by its absolute path with the links in its parent directories
-    /// resolved.
-    Path(String),
-    /// A part of a file or crontab. `key` is a digest, because the text that identifies the part
-    /// may be secret.
-    Part { container: Box<ResourceId>, kind: FilePartKind, key: String },
-    /// Any other resource. `key` is the digest of its name.
-    Named { kind: String, key: String },
 }
 
 /// The record of one resource.
@@ -107,7 +91,7 @@ pub(super) struct ResourceRecord {
     #[serde(skip_serializing_if = "is_default")]
     pub(super) removal: RemovalPolicy,
     /// The account that this path was created with. The path stays as long as the account does.
-    #[serde(skip_serializing_if = "is_default")]
+    #[serde(with = "super::ids", skip_serializing_if = "is_default")]
     pub(super) account: Option<ResourceId>,
     /// The content that the project wrote: of a file, a part, or a link's target.
     #[serde(skip_serializing_if = "is_default")]
@@ -273,6 +257,7 @@ pub(super) enum DriftCheck {
 /// A task's use of a resource.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Claim {
+    #[serde(with = "super::ids")]
     pub(super) id: ResourceId,
     /// True if the task does not name the resource, as with a user's home or a package's
     /// dependency. Modules report such a resource only when they change it, so the claim is kept
@@ -393,9 +378,9 @@ impl Deployment {
     pub(super) fn remove_unclaimed(&mut self) {
         let claimed: HashSet<&ResourceId> =
             self.tasks.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
-        let containers: Vec<&ResourceId> = claimed.iter().filter_map(|id| id.container()).collect();
-        let needed: HashSet<&ResourceId> = claimed.iter().copied().chain(containers).collect();
-        self.resources.retain(|id, _| needed.contains(id));
+        let containers: HashSet<ResourceId> =
+            claimed.iter().filter_map(|id| id.container()).collect();
+        self.resources.retain(|id, _| claimed.contains(id) || containers.contains(id));
     }
 
     /// Moves each path for which `new_path` returns a value. If two entries end up with the same
@@ -406,20 +391,19 @@ impl Deployment {
     ) {
         let mut moves = std::collections::HashMap::new();
         for (id, entry) in &mut self.resources {
-            if let ResourceId::Path(path) = id {
-                moves.extend(new_path(path, entry).map(|new| (path.clone(), new)));
+            if id.is_path() {
+                moves.extend(new_path(&id.name, entry).map(|new| (id.name.clone(), new)));
             }
         }
         if moves.is_empty() {
             return;
         }
         let update = |id: &mut ResourceId| {
-            let id =
-                if let ResourceId::Part { container, .. } = id { &mut **container } else { id };
-            if let ResourceId::Path(path) = id
-                && let Some(new) = moves.get(path)
+            // The parts of a file move with it.
+            if id.kind().is_path()
+                && let Some(new) = moves.get(&id.name)
             {
-                path.clone_from(new);
+                id.name.clone_from(new);
             }
         };
         self.tasks
@@ -433,39 +417,7 @@ impl Deployment {
     }
 }
 
-impl ResourceId {
-    pub(super) fn of_path(path: &Path) -> ResourceId {
-        ResourceId::Path(protocol::byte_text::decode_lossless(path.as_os_str().as_encoded_bytes()))
-    }
-
-    pub(super) fn named(kind: &str, name: &str) -> ResourceId {
-        ResourceId::Named { kind: kind.to_owned(), key: digest(name) }
-    }
-
-    pub(super) fn path(&self) -> Option<PathBuf> {
-        if let ResourceId::Path(path) = self { Some(to_path(path)) } else { None }
-    }
-
-    /// Returns the file or crontab that contains this part; `None` for any other resource.
-    pub(super) fn container(&self) -> Option<&ResourceId> {
-        if let ResourceId::Part { container, .. } = self { Some(container) } else { None }
-    }
-
-    /// Returns the kind of a resource that is neither a path nor a part.
-    pub(super) fn named_kind(&self) -> Option<Kind> {
-        if let ResourceId::Named { kind, .. } = self { Some(Kind::of(kind)) } else { None }
-    }
-
-    pub(super) fn is_path(&self) -> bool {
-        matches!(self, ResourceId::Path(_))
-    }
-
-    pub(super) fn is_named(&self) -> bool {
-        matches!(self, ResourceId::Named { .. })
-    }
-}
-
-/// Converts the text in a [`ResourceId::Path`] back to a path, which need not be UTF-8.
+/// Converts the text of a recorded path back to a path, which need not be UTF-8.
 pub(super) fn to_path(text: &str) -> PathBuf {
     <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(
         protocol::byte_text::to_raw_bytes(text),
@@ -476,6 +428,11 @@ pub(super) fn to_path(text: &str) -> PathBuf {
 impl ResourceRecord {
     pub(super) fn kind(&self) -> Kind {
         Kind::of(&self.kind)
+    }
+
+    /// Returns true if a secret was removed from the name. `id` has the digest of the real name.
+    pub(super) fn has_masked_name(&self, id: &ResourceId) -> bool {
+        self.name.contains(super::secret_names::MASK) && digest(&self.name) != id.name
     }
 }
 

@@ -5,6 +5,7 @@ use super::prune::{Orphan, Retention};
 use super::removal::CHANGED_REASON;
 use crate::Host;
 use crate::system::mounts::{FstabEntry, KIND, MEMORY_FS_TYPES};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -21,7 +22,7 @@ pub(super) fn task_that_uses<'a>(deployment: &'a Deployment, path: &str) -> Opti
             entry.is_some_and(|entry| match claim.id.path() {
                 // The mount point itself outlives the mount.
                 Some(path) => path != mount_point && path.starts_with(&mount_point),
-                None if entry.kind == KIND => {
+                None if entry.kind() == Kind::Mount => {
                     let source = task.argument("src").filter(|source| source.starts_with('/'));
                     let mut paths = source.into_iter().chain([entry.name.as_str()]);
                     paths.any(|path| resolve(path).starts_with(&mount_point))

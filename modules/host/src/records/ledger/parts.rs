@@ -3,32 +3,9 @@
 use super::model::digest;
 use crate::files::edit::lines::strip_line_ending;
 use formats::authorized_keys::Key;
-use serde::{Deserialize, Serialize};
+use protocol::model::resource::FilePartKind;
 use std::collections::HashMap;
 use std::ops::Range;
-
-/// How a part is recognised.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum FilePartKind {
-    /// The given number of consecutive lines, by their text.
-    Lines(usize),
-    /// A block, by its first marker line. The value is the digest of the last one.
-    Block(String),
-    /// A line of `authorized_keys`, by the key's data.
-    SshKey,
-    /// A cron job and the comment above it, by the job's name.
-    CronJob,
-    /// `name=value` lines, by `[section]name`.
-    Setting,
-    /// A line of a sysctl file, by the parameter's dotted name.
-    KernelParameter,
-    /// A line of an htpasswd file, by the user's name.
-    Password,
-    /// An INI section, by its name.
-    Section,
-}
 
 /// A part of a file that a task declares.
 #[derive(Debug, Clone)]
@@ -131,6 +108,8 @@ fn part_keys<'t>(
             }
             FilePartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
             FilePartKind::Section => section_name(line).map(str::to_owned),
+            // The released enum is not exhaustive outside its crate.
+            _ => None,
         }
     })
 }

@@ -1,12 +1,14 @@
 //! Finds out which tasks have firewall rules for a port, so that a task can replace its own rules
 //! and no others.
 
-use super::model::{Deployment, Ledger, Origin, ResourceId, TaskRecord, TaskStatus};
+use super::model::{Deployment, Ledger, Origin, TaskRecord, TaskStatus};
 use super::storage;
 use super::tracker::{Declaration, TrackedTask};
-use crate::firewall::{Claimant, KIND, OpenPorts, PortClaim};
+use crate::firewall::{Claimant, OpenPorts, PortClaim};
 use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
 use crate::{CivilTime, Host};
+use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use std::time::UNIX_EPOCH;
 
 /// A rule that a recorded task declares, or has removed.
@@ -95,7 +97,10 @@ impl<'a> ClaimSearch<'a> {
             let task = &declaration.task;
             let claimant =
                 if self.is_same_task(task) { Claimant::LoopItem } else { Claimant::OtherTask };
-            let declared = declaration.findings.iter().filter(|f| f.kind == KIND && !f.absent);
+            let declared = declaration
+                .findings
+                .iter()
+                .filter(|f| Kind::of(&f.kind) == Kind::Port && !f.absent);
             claims.extend(declared.filter_map(|finding| self.parse(&finding.name)).map(|ports| {
                 PortClaim { ports, claimant, task: describe(task, None), is_created: false }
             }));
@@ -111,7 +116,7 @@ impl<'a> ClaimSearch<'a> {
 
     fn rules_of(&self, deployment: &'a Deployment, task: &'a TaskRecord) -> Vec<RecordedRule<'a>> {
         let rule = |id: &'a ResourceId| {
-            let entry = deployment.resources.get(id).filter(|entry| entry.kind == KIND)?;
+            let entry = deployment.resources.get(id).filter(|entry| entry.kind() == Kind::Port)?;
             Some(RecordedRule { id, ports: self.parse(&entry.name)?, is_absent: entry.absent })
         };
         task.claims.iter().map(|claim| &claim.id).filter_map(rule).collect()

@@ -4,18 +4,19 @@
 //! removal.
 
 use super::compare::{self, PartIndexCache};
+use super::ids::named_id;
 use super::model::{
-    Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceId, ResourceRecord,
-    TaskRecord, TaskStatus, TaskSummary,
+    Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord,
+    TaskStatus, TaskSummary,
 };
 use super::replay::{self, ModuleRegistry};
-use super::secret_names::MASK;
 use super::tracker::Declaration;
 use crate::Host;
 use crate::files::display_path;
 use indexmap::IndexMap;
 use protocol::ledger::Run;
 use protocol::model::kind::{Kind, Mechanism};
+use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::ffi::OsString;
@@ -40,6 +41,7 @@ pub struct Orphan {
     pub is_companion: bool,
     /// True if the project created it.
     pub is_created: bool,
+    #[serde(with = "super::ids")]
     pub(super) id: ResourceId,
     pub(super) entry: ResourceRecord,
     /// If the orphan is a line or block, the recorded name of the file or crontab that contains it.
@@ -88,9 +90,7 @@ impl Orphan {
 
     /// Returns true if its `change_name` is a secret as a whole.
     pub fn has_secret_name(&self) -> bool {
-        !self.id.is_path()
-            && !self.id.container().is_some_and(ResourceId::is_path)
-            && self.label.contains(MASK)
+        !self.id.kind().is_path() && self.entry.has_masked_name(&self.id)
     }
 
     /// Orders removals so that nothing is removed while another orphan still needs it.
@@ -109,7 +109,7 @@ impl Orphan {
             {
                 2
             }
-            _ if self.id.container().is_some() => 3,
+            _ if self.id.part.is_some() => 3,
             (Kind::Crontab, _) => 4,
             (Kind::User, _) => 5,
             // A mount follows its content, and precedes its mount point.
@@ -133,9 +133,9 @@ pub(super) struct RequiredResources<'a> {
     whole_files: HashSet<&'a ResourceId>,
     parent_directories: HashSet<PathBuf>,
     paths_by_name: HashMap<OsString, Vec<PathBuf>>,
-    parts: HashMap<&'a ResourceId, Vec<&'a ResourceId>>,
+    parts: HashMap<ResourceId, Vec<&'a ResourceId>>,
     /// The line numbers that the required parts of each file or crontab occupy, computed on demand.
-    occupied_lines: HashMap<&'a ResourceId, HashSet<usize>>,
+    occupied_lines: HashMap<ResourceId, HashSet<usize>>,
 }
 
 impl<'a> RequiredResources<'a> {
@@ -217,10 +217,10 @@ impl<'a> RequiredResources<'a> {
                     && same_name_paths.any(|other| parent_id(other) == parent_inode);
         }
         let Some(container) = id.container() else { return false };
-        let Some((&container, parts)) =
-            self.parts.get_key_value(container).filter(|_| !self.whole_files.contains(container))
+        let Some(parts) =
+            self.parts.get(&container).filter(|_| !self.whole_files.contains(&container))
         else {
-            return self.whole_files.contains(container);
+            return self.whole_files.contains(&container);
         };
         // The same text may now be declared by another module, or inside a block.
         let mut lines = |deployment, id| {
@@ -369,13 +369,13 @@ impl OrphanSearch<'_> {
             self.retention(host, modules, id, entry, task)
         };
         let container =
-            id.container().and_then(|container| deployment.resources.get_key_value(container));
+            id.container().and_then(|container| deployment.resources.get_key_value(&container));
         let handlers: indexmap::IndexSet<&(String, String)> =
             claims.iter().flat_map(|(task, _)| &task.handlers).collect();
         let unit = id
             .path()
             .and_then(|path| super::removal::unit_name(&path))
-            .map(|unit| ResourceId::named("unit", &unit));
+            .map(|unit| named_id(Kind::Unit.name(), &unit));
         // Only the removal of a named resource or a unit needs the task's arguments.
         let needs_arguments = id.is_named() || unit.is_some();
         Some(Orphan {
@@ -468,7 +468,9 @@ impl OrphanSearch<'_> {
         let traits = (modules.traits)(&task.module);
         match entry.kind().mechanism() {
             Mechanism::User | Mechanism::Group | Mechanism::Crontab => None,
-            Mechanism::Package if traits.installs_packages => package_retention(host, entry, task),
+            Mechanism::Package if traits.installs_packages => {
+                package_retention(host, id, entry, task)
+            }
             Mechanism::Mount if task.module == "mount" && task.args.is_some() => {
                 let mut deployments = self.ledger.deployments.iter();
                 deployments
@@ -512,10 +514,10 @@ impl OrphanSearch<'_> {
         modules: ModuleRegistry<'_>,
         id: &ResourceId,
     ) -> Option<String> {
-        let file = id.container().unwrap_or(id);
+        let file = &*id.whole();
         let uses_file = |declaration: &&Declaration| {
             let has_parts =
-                declaration.findings.iter().any(|finding| finding.claim.id.container().is_some());
+                declaration.findings.iter().any(|finding| finding.claim.id.part.is_some());
             let edits = || {
                 id != file
                     && declaration
@@ -550,10 +552,11 @@ impl OrphanSearch<'_> {
 /// Returns why a package must be kept, if the ledger does not identify it reliably.
 fn package_retention(
     host: &mut Host,
+    id: &ResourceId,
     entry: &ResourceRecord,
     task: &TaskRecord,
 ) -> Option<Retention> {
-    if entry.name.contains(MASK) {
+    if entry.has_masked_name(id) {
         return Some(Retention::permanent("its name is secret, so it was not recorded"));
     }
     let ambiguous =
@@ -568,7 +571,7 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &ResourceRecord)) -> 
     match id.path() {
         Some(path) if resolves_to(host, &entry.name, &path) => entry.name.clone(),
         Some(path) => display_path(&path),
-        None if entry.name.contains(MASK) => compare::account_name(host, id, &entry.name)
+        None if entry.has_masked_name(id) => compare::account_name(host, id, &entry.name)
             .ok()
             .flatten()
             .unwrap_or_else(|| entry.name.clone()),

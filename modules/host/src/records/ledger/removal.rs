@@ -1,6 +1,7 @@
 //! Removes orphans, unless they have changed since the project recorded them.
 
-use super::model::{RemovalPolicy, ResourceId};
+use super::ids::locate_part;
+use super::model::RemovalPolicy;
 use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
 use super::{compare, mount_removal, policy};
@@ -12,6 +13,7 @@ use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
 use protocol::model::kind::{Kind, Mechanism};
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
@@ -253,7 +255,7 @@ pub(super) fn perform(
             }
             (modules.run)(host, module, args).map(|_| None)
         }
-        RemovalStep::Delete if orphan.id.container().is_some() => remove_part(host, orphan),
+        RemovalStep::Delete if orphan.id.part.is_some() => remove_part(host, orphan),
         RemovalStep::Delete => match orphan.id.path() {
             Some(path) => remove_path(host, modules, orphan, &path),
             None => remove_crontab(host, orphan),
@@ -282,8 +284,8 @@ fn path_for_change<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &
 
 /// Removes a line, block or other part of a file or crontab. Returns the reason if it is kept.
 fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, ModuleError> {
-    let ResourceId::Part { container, kind, key } = &orphan.id else { return Ok(None) };
-    let Some(mut index) = compare::read_container(host, container, &orphan.container_name)? else {
+    let Some((container, kind, key)) = locate_part(&orphan.id) else { return Ok(None) };
+    let Some(mut index) = compare::read_container(host, &container, &orphan.container_name)? else {
         return Ok(None);
     };
     let ranges = index.find(kind, key);
@@ -318,13 +320,13 @@ pub(super) fn delete(
     path: &Path,
     container_name: &str,
 ) -> Result<(), ModuleError> {
-    let ResourceId::Part { container, kind, key } = id else {
+    let Some((container, kind, key)) = locate_part(id) else {
         return host
             .files()
             .converge(path, &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() })
             .map(drop);
     };
-    let Some(mut index) = compare::read_container(host, container, container_name)? else {
+    let Some(mut index) = compare::read_container(host, &container, container_name)? else {
         return Ok(());
     };
     let ranges = index.find(kind, key);
@@ -336,7 +338,7 @@ pub(super) fn delete(
             .converge(path, &DesiredPath { entry, follow: true, ..DesiredPath::default() })
             .map(drop);
     }
-    let crontab = compare::resolve_crontab(host, container, container_name)?;
+    let crontab = compare::resolve_crontab(host, &container, container_name)?;
     crontab.map(|crontab| host.converge_crontab(&crontab, &text, false)).transpose().map(drop)
 }
 

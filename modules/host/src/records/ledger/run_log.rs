@@ -4,7 +4,7 @@
 use super::compare::PartIndexCache;
 use super::final_state::{RunActivity, positions_by_task};
 use super::journal::RunJournals;
-use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
+use super::model::{Claim, Deployment, Ledger, RecordedRun, digest};
 use super::prune::{Orphan, RequiredResources};
 use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary};
 use super::replay::ModuleRegistry;
@@ -19,6 +19,7 @@ use crate::state_files::{pending_handlers, store};
 use protocol::ledger::{Run, TaskOwner};
 use protocol::messages::{PendingHandler, Response, Status};
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::wire::{Completion, Encoded, Operation, Request};
 use serde::{Deserialize, Serialize};
@@ -208,11 +209,7 @@ impl RunLog {
             .flat_map(|declaration| &declaration.findings)
             .map(|finding| &finding.claim);
         let user = |claim: &Claim| {
-            if let ResourceId::Named { kind, key } = &claim.id {
-                (Kind::of(kind) == Kind::User).then(|| key.clone())
-            } else {
-                None
-            }
+            (claim.id.named_kind() == Some(Kind::User)).then(|| claim.id.name.clone())
         };
         let users = tasks.clone().flat_map(|task| &task.claims).chain(current).filter_map(user);
         let all_tasks = tasks.chain(self.declarations.iter().map(|declaration| &declaration.task));

@@ -54,7 +54,10 @@ pub(super) fn file_of(location: &str) -> &str {
 impl SkippedTask {
     /// Returns true if this may be the recorded task, judging by its name, location or target.
     fn may_match(&self, recorded: &RecordedTask<'_>) -> bool {
-        let without_role = recorded.name.rsplit(" : ").next().unwrap_or(recorded.name);
+        let without_role = recorded
+            .role
+            .and(recorded.name.split_once(" : "))
+            .map_or(recorded.name, |(_, name)| name);
         let is_same_file = file_of(&self.place) == file_of(recorded.location);
         let is_same_module = self
             .module

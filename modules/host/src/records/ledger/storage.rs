@@ -1,6 +1,7 @@
 //! Reads and writes `ledger.json`.
 
-use super::model::{Deployment, Ledger, Origin, ResourceId, VERSION, to_path};
+use super::ids::named_id;
+use super::model::{Deployment, Ledger, Origin, VERSION, to_path};
 use super::queries::RunReport;
 use super::run_log::RunOutcome;
 use super::tracker::{Declaration, size_and_mtime};
@@ -8,6 +9,7 @@ use crate::large_content::LargeContent;
 use crate::state_files::store;
 use crate::{BlobSource, Host};
 use protocol::ledger::{OwnerOverlap, Run, TaskOwner, UndoneTask};
+use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
@@ -77,9 +79,7 @@ pub(super) fn mark_secret(path: &Path) -> Result<(), String> {
 pub(super) fn has_secret_cron_entries() -> bool {
     let Ok(ledger) = read() else { return true };
     let mut entries = ledger.deployments.iter().flat_map(|deployment| &deployment.resources);
-    entries.any(|(id, entry)| {
-        entry.secret && id.container().is_some_and(|container| !container.is_path())
-    })
+    entries.any(|(id, entry)| entry.secret && id.part.is_some() && !id.kind().is_path())
 }
 
 /// A source of file contents that has none, for a `Host` without a controller.
@@ -151,7 +151,7 @@ impl Ledger {
         let entries = self.deployments.iter().flat_map(|deployment| &deployment.resources);
         let secret = entries
             .filter(|(_, entry)| entry.secret && !entry.absent)
-            .filter_map(|(id, _)| id.container().unwrap_or(id).path());
+            .filter_map(|(id, _)| id.whole().path());
         secret.map(|path| crate::normalize_path(&path)).collect()
     }
 
@@ -160,7 +160,7 @@ impl Ledger {
         let entries = self.deployments.iter().flat_map(|deployment| &deployment.resources);
         entries
             .filter(|(_, entry)| entry.hides_diff && !entry.absent)
-            .filter_map(|(id, _)| id.container().unwrap_or(id).path())
+            .filter_map(|(id, _)| id.whole().path())
             .map(|path| crate::normalize_path(&path))
     }
 
@@ -184,7 +184,7 @@ impl Ledger {
 impl Host {
     /// Returns true if any project has recorded this resource, which is not a path.
     pub(crate) fn is_in_ledger(&self, kind: &str, name: &str) -> bool {
-        let id = ResourceId::named(kind, name);
+        let id = named_id(kind, name);
         read().is_ok_and(|ledger| {
             ledger.deployments.iter().any(|deployment| deployment.resources.contains_key(&id))
         })

@@ -1,10 +1,11 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
+use super::ids::{named_id, part_id};
 use super::model::{
-    CRONTAB_KIND, Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, ResourceId,
-    TaskRecord, digest, is_path_kind,
+    Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, TaskRecord, digest,
+    is_path_kind,
 };
-use super::parts::{FilePart, FilePartKind, quoted};
+use super::parts::{FilePart, quoted};
 use super::policy;
 use super::secret_names::TaskSecrets;
 use crate::Host;
@@ -12,9 +13,10 @@ use crate::files::edit::crontabs::Crontab;
 use crate::files::{DesiredPath, Entry, FileKind, display_path};
 use crate::traits::ModuleTraits;
 use indexmap::{IndexMap, IndexSet};
-use protocol::change::{Action, Change, PACKAGE_LISTS};
+use protocol::change::{Action, Change};
 use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
+use protocol::model::resource::{FilePartKind, ResourceId};
 use protocol::outcome::ModuleError;
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
@@ -44,8 +46,10 @@ pub struct Declaration {
     pub(super) failed: bool,
     pub(super) ran_command: bool,
     /// The links through which the task reaches its paths.
+    #[serde(with = "super::ids")]
     pub(super) links: IndexSet<ResourceId>,
     /// The files that it has read without declaring them.
+    #[serde(with = "super::ids")]
     pub(super) reads: IndexSet<ResourceId>,
     /// A copy of `ModuleTraits::writes_companion_files`, because a journal is merged without access
     /// to the module registry.
@@ -70,6 +74,7 @@ pub(super) struct Finding {
     #[serde(rename = "marks")]
     pub(super) file_stamps: (Option<String>, Option<String>),
     /// The line that this one has overwritten.
+    #[serde(default, with = "super::ids")]
     pub(super) replaces: Option<ResourceId>,
     pub(super) secret_components: Option<String>,
 }
@@ -204,7 +209,7 @@ impl TrackedTask {
 
     /// Returns the task's record of a resource other than a path, adding it on first use.
     fn named_finding(&mut self, kind: &str, name: &str, existed: bool) -> &mut Finding {
-        let id = ResourceId::named(kind, name);
+        let id = named_id(kind, name);
         self.findings
             .entry(id.clone())
             .or_insert_with(|| Finding::new(id, kind, name.to_owned(), existed))
@@ -226,11 +231,6 @@ impl TrackedTask {
         } else {
             format!("the crontab of {}", container_entry.name)
         };
-        let id = |kind: &FilePartKind, key: &str| ResourceId::Part {
-            container: container.clone().into(),
-            kind: kind.clone(),
-            key: digest(key),
-        };
         // The text of a line is its name.
         let is_name_secret = (is_secret || self.secrets.hides_diff())
             && matches!(part.kind, FilePartKind::Lines(_))
@@ -241,17 +241,18 @@ impl TrackedTask {
         } else {
             quoted(&self.secrets.mask(&part.label.1))
         };
-        let part_id = id(&part.kind, &part.key);
+        let id = part_id(&container, &part.kind, &part.key);
         let finding = Finding::new(
-            part_id.clone(),
+            id.clone(),
             part.label.0,
             format!("{name} in {container_name}"),
             part.is_in(before),
         );
-        let finding = self.findings.entry(part_id).or_insert(finding);
+        let finding = self.findings.entry(id).or_insert(finding);
         finding.claim.incidental = false;
         finding.secret = is_secret || part.kind == FilePartKind::Password;
-        finding.replaces = part.replaces.as_ref().map(|line| id(&FilePartKind::Lines(1), line));
+        finding.replaces =
+            part.replaces.as_ref().map(|line| part_id(&container, &FilePartKind::Lines(1), line));
     }
 
     /// Completes the declaration once the module has returned. `is_read_only` is true for modules
@@ -272,10 +273,10 @@ impl TrackedTask {
         declaration.failed = failed;
         declaration.reads.retain(|id| !findings.contains_key(id));
         for mut finding in findings.into_values().filter(|finding| finding.changed || !failed) {
-            if let ResourceId::Path(path) = &finding.claim.id {
-                finding.secret_components = secrets.secret_components_in(path);
+            if let Some(path) = finding.claim.id.path() {
+                finding.secret_components = secrets.secret_components_in(&finding.claim.id.name);
                 finding.file_stamps.1 = if is_live && finding.changed {
-                    size_and_mtime(&super::model::to_path(path))
+                    size_and_mtime(&path)
                 } else {
                     finding.file_stamps.0.clone()
                 };
@@ -364,7 +365,7 @@ impl Declaration {
 
 /// Returns the ID of a task's edit to `file`, for an edit whose position in the file is unknown.
 pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
-    ResourceId::named(EDIT_KIND, &format!("{} {file}", task.invocation_digest))
+    named_id(EDIT_KIND, &format!("{} {file}", task.invocation_digest))
 }
 
 /// Returns the arguments to store in the ledger; `None` if they are secret, too large, or of no use
@@ -475,12 +476,12 @@ impl Host {
             || self.account_lookup().user_name(rustix::process::geteuid().as_raw()),
             |user| Ok(user.to_owned()),
         )?;
-        let (id, is_secret) = (ResourceId::named(CRONTAB_KIND, &account), self.secret);
+        let (id, is_secret) = (named_id(Kind::Crontab.name(), &account), self.secret);
         if let Some(tracker) = self.tracker() {
             tracker.findings.entry(id.clone()).or_insert_with(|| {
                 Finding::new(
                     id.clone(),
-                    CRONTAB_KIND,
+                    Kind::Crontab.name(),
                     Crontab::resource_name(user),
                     !before.is_empty(),
                 )
@@ -626,13 +627,14 @@ impl Host {
         }
         tracker.declaration.changed = true;
         let existed = change.action != Action::Create;
-        if change.kind == CRONTAB_KIND {
+        let kind = Kind::of(&change.kind);
+        if kind == Kind::Crontab {
             tracker
                 .findings
                 .values_mut()
-                .filter(|finding| finding.kind == CRONTAB_KIND)
+                .filter(|finding| finding.claim.id.named_kind() == Some(Kind::Crontab))
                 .for_each(|finding| finding.changed = true);
-        } else if !is_path_kind(&change.kind) && change.kind != PACKAGE_LISTS {
+        } else if !kind.is_path() && kind != Kind::PackageLists {
             let finding = tracker.named_finding(&change.kind, &change.name, existed);
             if !finding.changed {
                 finding.existed = existed;

@@ -12,6 +12,7 @@ mod history;
 pub(crate) mod messages;
 mod model;
 mod observe;
+mod resource;
 mod restore;
 mod store;
 

@@ -3,16 +3,17 @@
 
 mod modules;
 
+use super::ids::named_id;
 use super::model::{
     Claim, Deployment, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin, RecordedContent,
-    RemovalPolicy, ResourceId, ResourceRecord, TaskRecord, TaskStatus, VERSION, digest,
-    is_path_kind,
+    RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus, VERSION, digest, is_path_kind,
 };
 use super::prune::Orphan;
 use super::tracker::{Declaration, Finding, edit_id, size_and_mtime};
 use protocol::ledger::{self as v1, ExecutedTask, Resource, TaskMetadata, TaskOwner, UndoneTask};
 use protocol::messages::{RetainedResource, UndoRequest};
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -20,7 +21,7 @@ fn id_of(resource: &Resource) -> ResourceId {
     if is_path_kind(&resource.kind) {
         ResourceId::of_path(Path::new(&resource.name))
     } else {
-        ResourceId::named(&resource.kind, &resource.name)
+        named_id(&resource.kind, &resource.name)
     }
 }
 
@@ -223,12 +224,11 @@ fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
         .claims
         .iter()
         .filter(|claim| entry(&claim.id).is_some_and(|entry| entry.origin == Origin::Created));
-    let with_new_part: HashSet<&ResourceId> =
+    let with_new_part: HashSet<ResourceId> =
         created_parts.filter_map(|claim| claim.id.container()).collect();
     let resource = |claim: &Claim| {
         let mut resource = to_version1_resource(
-            entry(&claim.id)
-                .filter(|entry| entry.kind != EDIT_KIND && claim.id.container().is_none())?,
+            entry(&claim.id).filter(|entry| entry.kind != EDIT_KIND && claim.id.part.is_none())?,
         );
         if with_new_part.contains(&claim.id) {
             resource.mark_as_edited();
@@ -346,7 +346,7 @@ pub(crate) fn declaration_to_version1(declaration: &Declaration) -> Option<Execu
     let findings = declaration
         .findings
         .iter()
-        .filter(|finding| finding.claim.id.container().is_none() && finding.kind != EDIT_KIND);
+        .filter(|finding| finding.claim.id.part.is_none() && finding.kind != EDIT_KIND);
     Some(ExecutedTask {
         record: TaskMetadata {
             project,

@@ -259,7 +259,7 @@ impl Resources<'_> {
         let names = self.task.expand(pattern);
         self.edited().each(|named| {
             if let ([(name, sources)], None) = (names.as_slice(), &named.id.part) {
-                named.id.part = Some(Part { noun: noun.to_owned(), name: name.clone() });
+                named.id.part = Some(Part::new(noun, name.clone()));
                 named.part_sources.clone_from(sources);
             }
         })

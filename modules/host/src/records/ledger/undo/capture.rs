@@ -2,11 +2,11 @@
 //! before the first change.
 
 use super::messages::UndoRecording;
-use super::model::{CONTENT_FIELD, Fields, Record, Resource, ServiceManager, State, field, fields};
+use super::model::{CONTENT_FIELD, Fields, Record, State, field, fields};
 use super::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
+use super::resource::{Resource, ServiceManager};
 use super::store::UndoLogWriter;
 use crate::accounts::parse_group;
-use crate::files::encoding;
 use crate::firewall::{Backend, OpenPorts};
 use crate::records::ledger::model::{is_path_kind, to_path};
 use crate::records::ledger::secret_names::TaskSecrets;
@@ -209,7 +209,8 @@ impl Host {
     /// Records a kernel parameter that is about to be set, even if no change reports that.
     pub(crate) fn before_parameter_change(&mut self, name: &str) {
         self.with_recorder(&mut |recorder| {
-            recorder.watch(Resource::Parameter(name.to_owned()), ObserveOptions::CONTENT);
+            recorder
+                .watch(Resource::new(Kind::Parameter, name.to_owned()), ObserveOptions::CONTENT);
         });
     }
 
@@ -229,7 +230,7 @@ impl Host {
             }
             for changed in &change.fields {
                 let (backend, zone) = (backend.name().to_owned(), zone.map(str::to_owned));
-                let port = Resource::Port { name: ports.to_string(), backend, zone };
+                let port = Resource::port(ports.to_string(), backend, zone);
                 recorder.add_flag(port, &changed.name, changed.before.truthy());
             }
         });
@@ -248,7 +249,7 @@ impl Host {
             let (kind, name) = (setting.kind.to_owned(), setting.name.to_owned());
             recorder.capture.detailed_change = Some((kind.clone(), name.clone()));
             let field = setting.field.to_owned();
-            let flag = Resource::Flag { kind, name, field, commands: commands.clone() };
+            let flag = Resource::flag(ResourceId::named(&kind, name), field, commands.clone());
             recorder.add_flag(flag, "on", was_on);
         });
     }
@@ -277,10 +278,6 @@ impl Capture {
             self.warnings.push(warning);
         }
     }
-}
-
-fn path_resource(resolved: &Path) -> Resource {
-    Resource::Path(encoding::decode_lossless(resolved.as_os_str().as_encoded_bytes()))
 }
 
 fn has_private_key(content: &[u8]) -> bool {
@@ -382,7 +379,7 @@ impl Recorder<'_> {
 
     /// Records a path's state before a change, with everything below it if the content may change.
     fn watch_path(&mut self, resolved: &Path, options: ObserveOptions) {
-        let resource = path_resource(resolved);
+        let resource = Resource::of_path(resolved);
         if options.content && resolved.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
             let Some(descendant_paths) = descendants(resolved, self.writer.bytes_left()) else {
                 return self.add_irreversible(&resource.label(), OVER_LIMIT_REASON);
@@ -390,7 +387,7 @@ impl Recorder<'_> {
             self.watch(resource, options);
             descendant_paths
                 .iter()
-                .for_each(|path| self.watch(path_resource(path), ObserveOptions::CONTENT));
+                .for_each(|path| self.watch(Resource::of_path(path), ObserveOptions::CONTENT));
         } else {
             self.watch(resource, options);
         }
@@ -438,12 +435,13 @@ impl Recorder<'_> {
 
     /// Returns true if a resource's content may be secret. A user's content is the password hash.
     fn is_secret(&mut self, resource: &Resource, content: Option<&[u8]>) -> bool {
-        match resource {
+        match resource.kind() {
             // An empty hash or `*` only means that there is no password.
-            Resource::User(_) => content.is_none_or(|hash| hash.len() > 1),
-            Resource::Iptables(_) => false,
+            Some(Kind::User) => content.is_none_or(|hash| hash.len() > 1),
+            Some(Kind::IptablesRule) => false,
             _ if content.is_some_and(<[u8]>::is_empty) => false,
-            Resource::Path(path) => {
+            Some(Kind::File) => {
+                let path = &resource.id.name;
                 self.host.secret
                     || PASSWORD_FILES.contains(&path.as_str())
                     || self.host.holds_secret(&to_path(path))
@@ -474,32 +472,32 @@ impl Recorder<'_> {
             return;
         }
         let mut is_new_directory = false;
-        match (&resource, &before, &mut state) {
-            (Resource::Path(_), None, Some(after)) => {
-                is_new_directory = field(after, "kind") == "directory";
+        match (resource.kind(), &before, &mut state) {
+            (Some(Kind::File), None, Some(after)) => {
+                is_new_directory = Kind::of(field(after, "kind")) == Kind::Directory;
                 let is_generated = !self.capture.owns_files && !self.writer.recording.is_undo;
                 if is_generated && content.is_some_and(|new| has_private_key(&new)) {
                     // Without the record of its new state, an undo leaves it alone.
                     return self.add_irreversible(&label, GENERATED_KEY_REASON);
                 }
             }
-            (Resource::User(_), Some(before), Some(after)) if has_moved_home(before, after) => {
+            (Some(Kind::User), Some(before), Some(after)) if has_moved_home(before, after) => {
                 self.add_irreversible(&format!("the home of {label}"), "it was moved");
                 after.insert("home".into(), field(before, "home").to_owned());
             }
             _ => {}
         }
         self.append(&Record::After { resource: resource.clone(), state });
-        if let (Resource::Path(path), true) = (&resource, is_new_directory) {
+        if let Some(path) = resource.id.path().filter(|_| is_new_directory) {
             // If the tree is too large, an undo finds the directory not empty and reports that.
-            let descendant_paths = descendants(&to_path(path), MAX_FILE_BYTES).unwrap_or_default();
+            let descendant_paths = descendants(&path, MAX_FILE_BYTES).unwrap_or_default();
             descendant_paths.iter().for_each(|path| self.add_created(path));
         }
     }
 
     /// Records a path that did not exist before this request.
     fn add_created(&mut self, resolved: &Path) {
-        let resource = path_resource(resolved);
+        let resource = Resource::of_path(resolved);
         match observe(self.host, &resource, ObserveOptions::CONTENT) {
             Ok(Observation { content: Some(content), .. }) if has_private_key(&content) => {
                 self.add_irreversible(&resource.label(), GENERATED_KEY_REASON);
@@ -524,14 +522,14 @@ impl Recorder<'_> {
         match Kind::of(kind).mechanism() {
             Mechanism::Systemd => match self.capture.manager {
                 Some(manager) => {
-                    self.add_service(Resource::Service(manager, full_unit_name(name)), change)
+                    self.add_service(Resource::service(manager, full_unit_name(name)), change)
                 }
                 None => self.add_irreversible(&label, UNSUPPORTED_REASON),
             },
             // On macOS, this is the kind of launchd's services.
             Mechanism::InitScript if cfg!(target_os = "linux") => {
                 self.add_service(
-                    Resource::Service(ServiceManager::InitScripts, name.clone()),
+                    Resource::service(ServiceManager::InitScripts, name.clone()),
                     change,
                 );
             }
@@ -543,13 +541,15 @@ impl Recorder<'_> {
                     self.host.account_lookup().user_name(rustix::process::geteuid().as_raw());
                 let is_current_user = name.starts_with("uid ")
                     || current_user.is_ok_and(|current_user| current_user == *name);
-                let user = (!is_current_user).then(|| name.clone());
-                self.watch(Resource::Crontab(user), ObserveOptions::CONTENT);
+                let user = if is_current_user { "" } else { name };
+                self.watch(Resource::new(Kind::Crontab, user), ObserveOptions::CONTENT);
                 self.writer.has_secret_cron_entry |= self.host.secret;
             }
             // `before_parameter_change` records it.
             Mechanism::Sysctl => {}
-            Mechanism::Mount => self.watch(Resource::Mount(name.clone()), ObserveOptions::CONTENT),
+            Mechanism::Mount => {
+                self.watch(Resource::new(Kind::Mount, name.clone()), ObserveOptions::CONTENT)
+            }
             Mechanism::Package => {
                 match change.fields.iter().find(|field| field.name == "version") {
                     Some(version) => {
@@ -558,7 +558,11 @@ impl Recorder<'_> {
                                 .then(|| fields([("version", value.to_string())]))
                         };
                         let (before, after) = (state(&version.before), state(&version.after));
-                        self.add_transition(Resource::Package(name.clone()), before, after);
+                        self.add_transition(
+                            Resource::new(Kind::Package, name.clone()),
+                            before,
+                            after,
+                        );
                     }
                     None => {
                         self.add_irreversible(&format!("the mark of {label}"), UNSUPPORTED_REASON)
@@ -568,7 +572,10 @@ impl Recorder<'_> {
             Mechanism::Iptables => {
                 for program in ["iptables", "ip6tables"] {
                     if program == "iptables" || self.host.has_program("ip6tables-save") {
-                        self.watch(Resource::Iptables(program.to_owned()), ObserveOptions::CONTENT);
+                        self.watch(
+                            Resource::new(Kind::IptablesRule, program),
+                            ObserveOptions::CONTENT,
+                        );
                     }
                 }
             }
@@ -603,18 +610,18 @@ impl Recorder<'_> {
 
     fn watch_ufw(&mut self) {
         UFW_FILES.iter().for_each(|file| self.watch_path(Path::new(file), ObserveOptions::CONTENT));
-        self.add_restart(&Resource::Ufw, true);
+        self.add_restart(&Resource::ufw(), true);
     }
 
     /// Records a user's state before a change. For a creation or removal, this includes the user's
     /// group, home directory and mailbox.
     fn watch_user(&mut self, change: &Change) {
-        self.watch(Resource::User(change.name.clone()), ObserveOptions::CONTENT);
+        self.watch(Resource::new(Kind::User, change.name.clone()), ObserveOptions::CONTENT);
         if change.action == Action::Update {
             return;
         }
         // The account tools create and remove these along with the user.
-        self.watch(Resource::Group(change.name.clone()), ObserveOptions::CONTENT);
+        self.watch(Resource::new(Kind::Group, change.name.clone()), ObserveOptions::CONTENT);
         let new_home = change.fields.iter().find(|field| field.name == "home");
         let home = removed_home(change).or_else(|| new_home?.after.as_str());
         let mailbox = Path::new("/var/mail").join(&change.name);
@@ -628,13 +635,13 @@ impl Recorder<'_> {
 
     /// Records a group's state before a change and, for a removal, the state of its members.
     fn watch_group(&mut self, change: &Change) {
-        self.watch(Resource::Group(change.name.clone()), ObserveOptions::CONTENT);
+        self.watch(Resource::new(Kind::Group, change.name.clone()), ObserveOptions::CONTENT);
         if change.action == Action::Delete {
             // A group that is not in this file has no local members.
             let groups = parse_group(&std::fs::read_to_string("/etc/group").unwrap_or_default());
             let matching = groups.into_iter().filter(|group| group.name == change.name);
             for member in matching.flat_map(|group| group.members) {
-                self.watch(Resource::User(member), ObserveOptions::CONTENT);
+                self.watch(Resource::new(Kind::User, member), ObserveOptions::CONTENT);
             }
         }
     }

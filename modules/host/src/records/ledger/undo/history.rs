@@ -1,10 +1,12 @@
 //! Follows resources back through the logs of the runs to revert.
 
-use super::model::{Fields, Record, Resource, State, fields};
+use super::model::{Fields, Record, State, fields};
+use super::resource::Resource;
 use super::store;
 use crate::calls::io_error_message;
 use indexmap::IndexMap;
 use protocol::ledger::TaskOwner;
+use protocol::model::kind::Kind;
 use std::collections::HashSet;
 use std::path::PathBuf;
 
@@ -164,14 +166,14 @@ impl History {
     /// Drops the changes that had no net effect, after noting which paths were new.
     fn remove_unchanged(&mut self) {
         self.resources.retain(|resource, resource_history| {
-            if let Resource::Path(path) = resource
+            if let Some(path) = resource.name_of(Kind::File)
                 && resource_history.original_state().is_none()
             {
-                self.new_paths.insert(path.clone());
+                self.new_paths.insert(path.to_owned());
             }
             resource_history.transitions.retain_mut(|transition| {
-                if let (Resource::User(_), Some(before), Some(Some(after))) =
-                    (resource, &mut transition.before, &mut transition.after)
+                if let (Some(Kind::User), Some(before), Some(Some(after))) =
+                    (resource.kind(), &mut transition.before, &mut transition.after)
                 {
                     // A new password must not prevent restoring the shell.
                     before.retain(|name, value| after.get(name) != Some(&*value));
@@ -267,7 +269,7 @@ mod tests {
 
     /// Returns the target for changes that are given as a run, an old state and a new state.
     fn target(changes: &[(usize, State, State)], current: State) -> (State, bool) {
-        let (mut history, resource) = (History::default(), Resource::Path("/a".into()));
+        let (mut history, resource) = (History::default(), Resource::new(Kind::File, "/a"));
         for (run, state, after) in changes.iter().cloned() {
             let (is_secret, unsaved_reason) = (false, None);
             let before = Record::Before {

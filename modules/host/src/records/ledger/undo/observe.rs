@@ -1,6 +1,7 @@
 //! Reads the state of a resource, in the same form when a change is recorded and when it is undone.
 
-use super::model::{CONTENT_FIELD, Fields, Resource, State, fields};
+use super::model::{CONTENT_FIELD, Fields, State, fields};
+use super::resource::Resource;
 use crate::calls::io_error_message;
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{FileKind, encoding};
@@ -8,6 +9,7 @@ use crate::records::ledger::model::to_path;
 use crate::records::ledger::tracker::size_and_mtime;
 use crate::{Command, Host};
 use formats::digest;
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::io::Read;
 use std::path::Path;
@@ -53,20 +55,21 @@ pub(super) fn observe(
     resource: &Resource,
     options: ObserveOptions,
 ) -> Result<Observation, ModuleError> {
-    match resource {
-        Resource::Path(path) => observe_path(host, &to_path(path), options),
-        Resource::User(name) => observe_user(host, name),
-        Resource::Group(name) => {
+    let name = &resource.id.name;
+    match resource.kind() {
+        Some(Kind::File) => observe_path(host, &to_path(name), options),
+        Some(Kind::User) => observe_user(host, name),
+        Some(Kind::Group) => {
             let group = host.accounts().group(name)?.filter(|group| group.name == *name);
             let state = group.map(|group| fields([("gid", optional_number(group.gid))]));
             Ok(Observation { state, content: None })
         }
-        Resource::Crontab(user) => {
-            Ok(text_observation(&host.read_crontab(&Crontab::User(user.clone()))?))
+        Some(Kind::Crontab) => {
+            Ok(text_observation(&host.read_crontab(&Crontab::User(resource.crontab_user()))?))
         }
-        Resource::Parameter(name) => observe_parameter(name),
-        Resource::Mount(path) => {
-            let state = host.mounts().active_mount_at(Path::new(path))?.map(|mount| {
+        Some(Kind::Parameter) => observe_parameter(name),
+        Some(Kind::Mount) => {
+            let state = host.mounts().active_mount_at(Path::new(name))?.map(|mount| {
                 fields([
                     ("source", mount.source),
                     ("type", mount.fstype),
@@ -75,8 +78,8 @@ pub(super) fn observe(
             });
             Ok(Observation { state, content: None })
         }
-        Resource::Iptables(program) => {
-            let saved = host.query(&Command::new([format!("{program}-save")]))?;
+        Some(Kind::IptablesRule) => {
+            let saved = host.query(&Command::new([format!("{name}-save")]))?;
             Ok(text_observation(&normalize_rules(
                 &saved.require_success("cannot read the firewall rules")?.stdout_text(),
             )))

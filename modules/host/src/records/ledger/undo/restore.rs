@@ -9,8 +9,9 @@ mod settings;
 
 use super::history::{History, ResourceHistory, RestoreTarget};
 use super::messages::{StepAnswer, StepRequest, UndoStep};
-use super::model::{CONTENT_FIELD, Fields, Resource, State, field};
+use super::model::{CONTENT_FIELD, Fields, State, field};
 use super::observe::{ObserveOptions, observe};
+use super::resource::Resource;
 use super::store;
 use crate::Host;
 use crate::files::private_text::TextSource;
@@ -18,6 +19,7 @@ use crate::records::ledger::replay::ModuleRegistry;
 use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
 use packages::PackagePlan;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::protection::Protection;
 
@@ -99,11 +101,13 @@ impl<'a> PreparedUndoStep<'a> {
             }
             UndoStep::RestorePaths => restorer.restore_paths()?,
             UndoStep::RestoreSettings => {
-                restorer.restore_each(&mut |restorer, resource, history| match resource {
-                    // Mounts are restored before the paths in them.
-                    Resource::Mount(_) => Ok(()),
-                    _ => restorer.restore_setting(resource, history),
-                })?;
+                restorer.restore_each(
+                    &mut |restorer, resource, history| match resource.kind() {
+                        // Mounts are restored before the paths in them.
+                        Some(Kind::Mount) => Ok(()),
+                        _ => restorer.restore_setting(resource, history),
+                    },
+                )?;
             }
             UndoStep::RestorePackages | UndoStep::RemovePackages(_) => {
                 restorer.change_packages(self.modules, &self.packages)?;
@@ -112,7 +116,7 @@ impl<'a> PreparedUndoStep<'a> {
             UndoStep::RestoreFirewall(reloads) => restorer.restore_firewall(*reloads)?,
             UndoStep::RemoveUser(name) => {
                 let result = restorer.remove_user(name);
-                restorer.report_result(&Resource::User(name.clone()).label(), result)?;
+                restorer.report_result(&Resource::new(Kind::User, name.clone()).label(), result)?;
             }
             UndoStep::RemoveGroups => restorer.restore_each(&mut Restorer::remove_group)?,
         }

@@ -65,9 +65,8 @@ impl DeclarationBuilder<'_> {
             _ => format!("{module} {}", resource.id.kind_name()),
         };
         let hides_part = self.scope.hidden || self.ctx.evaluate_diff(self.scope) == Some(false);
-        let part = resource.id.part.as_ref().filter(|_| !hides_part).map(|part| Part {
-            noun: part.noun.clone(),
-            name: truncated_value(&Value::str(&part.name), MAX_PART_NAME_CHARS),
+        let part = resource.id.part.as_ref().filter(|_| !hides_part).map(|part| {
+            Part::new(&part.noun, truncated_value(&Value::str(&part.name), MAX_PART_NAME_CHARS))
         });
         let fixed_settings = fixed_settings(resource.recreation, &self.arguments);
         let declaration = self.push_declaration(

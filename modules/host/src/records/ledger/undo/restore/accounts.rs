@@ -5,7 +5,9 @@ use crate::accounts::{Ageing, DesiredGroup, DesiredUser};
 use crate::files::encoding;
 use crate::records::ledger::removal::has_members;
 use crate::records::ledger::undo::history::ResourceHistory;
-use crate::records::ledger::undo::model::{CONTENT_FIELD, Resource, field};
+use crate::records::ledger::undo::model::{CONTENT_FIELD, field};
+use crate::records::ledger::undo::resource::Resource;
+use protocol::model::kind::Kind;
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
@@ -16,7 +18,7 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Resource::Group(name) = resource else { return Ok(()) };
+        let Some(name) = resource.name_of(Kind::Group) else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) {
             let gid = field(wanted, "gid").parse().ok();
@@ -33,7 +35,7 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Resource::Group(name) = resource else { return Ok(()) };
+        let Some(name) = resource.name_of(Kind::Group) else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if current.is_none() || target.state.is_some() {
             return Ok(());
@@ -52,14 +54,14 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Resource::User(name) = resource else { return Ok(()) };
+        let Some(name) = resource.name_of(Kind::User) else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if target.state == current {
             return require_fully_restored(&target);
         }
         let Some(wanted) = &target.state else {
             self.require_removable("user", name)?;
-            self.answer.new_users.push(name.clone());
+            self.answer.new_users.push(name.to_owned());
             return require_fully_restored(&target);
         };
         let value_if_changed = |name: &str| {
@@ -109,7 +111,7 @@ impl Restorer<'_> {
     }
 
     pub(super) fn remove_user(&mut self, name: &str) -> RestoreResult {
-        let (history, user) = (self.history, Resource::User(name.to_owned()));
+        let (history, user) = (self.history, Resource::new(Kind::User, name.to_owned()));
         let Some(user_history) = history.resources.get(&user) else { return Ok(()) };
         let (_, target) = self.current_and_target(&user, user_history)?;
         if target.state.is_some() {
@@ -120,7 +122,7 @@ impl Restorer<'_> {
         // `userdel` also removes a group of the same name that existed before the user.
         let is_new = history
             .resources
-            .get(&Resource::Group(name.to_owned()))
+            .get(&Resource::new(Kind::Group, name.to_owned()))
             .is_some_and(|group| group.original_state().is_none());
         if let Some(group) = group.filter(|_| !is_new) {
             let desired = DesiredGroup { gid: group.gid, ..DesiredGroup::default() };

@@ -4,30 +4,36 @@ use super::{RestoreResult, Restorer, bool_field, require_fully_restored};
 use crate::files::encoding;
 use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::records::ledger::undo::history::ResourceHistory;
-use crate::records::ledger::undo::model::Resource;
 use crate::records::ledger::undo::observe::{ObserveOptions, observe};
+use crate::records::ledger::undo::resource::{Control, Resource};
 use crate::system::settings::Setting;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
 
 impl Restorer<'_> {
     pub(super) fn restore_firewall(&mut self, reloads: bool) -> Result<(), ModuleError> {
-        if reloads && self.history.restarts.contains_key(&Resource::Ufw) {
+        if reloads && self.history.restarts.contains_key(&Resource::ufw()) {
             let result = self.reload_ufw();
-            self.report_result(&Resource::Ufw.label(), result)?;
+            self.report_result(&Resource::ufw().label(), result)?;
         }
-        self.restore_each(&mut |restorer, resource, history| match resource {
-            Resource::Iptables(program) => restorer.restore_iptables(program, resource, history),
-            Resource::Port { name, backend, zone } => {
-                restorer.restore_port(name, backend, zone.as_deref(), history)
+        self.restore_each(&mut |restorer, resource, history| {
+            let (kind, name) = (resource.id.kind_name(), resource.id.name.as_str());
+            match &resource.control {
+                Some(Control::Firewall { backend, zone }) => {
+                    restorer.restore_port(name, backend, zone.as_deref(), history)
+                }
+                Some(Control::Flag { field, commands }) => {
+                    restorer.restore_flag(Setting { kind, name, field }, commands, history)
+                }
+                None if resource.id.kind() == Kind::IptablesRule => {
+                    restorer.restore_iptables(name, resource, history)
+                }
+                _ => Ok(()),
             }
-            Resource::Flag { kind, name, field, commands } => {
-                restorer.restore_flag(Setting { kind, name, field }, commands, history)
-            }
-            _ => Ok(()),
         })
     }
 

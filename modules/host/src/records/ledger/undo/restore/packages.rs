@@ -7,8 +7,9 @@ use crate::records::ledger::model::TaskRecord;
 use crate::records::ledger::replay::{self, ModuleRegistry};
 use crate::records::ledger::undo::history::History;
 use crate::records::ledger::undo::messages::{StepRequest, UndoStep};
-use crate::records::ledger::undo::model::{Resource, field, fields};
+use crate::records::ledger::undo::model::{field, fields};
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 
@@ -57,9 +58,8 @@ impl PackagePlan {
         let recorded: Vec<_> = history
             .resources
             .iter()
-            .filter_map(|(resource, package_history)| match resource {
-                Resource::Package(name) => Some((name.as_str(), package_history)),
-                _ => None,
+            .filter_map(|(resource, package_history)| {
+                Some((resource.name_of(Kind::Package)?, package_history))
             })
             .filter(|(_, package_history)| package_history.original_state().is_none() == is_removal)
             .collect();

@@ -6,8 +6,10 @@ use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, dis
 use crate::records::ledger::model::to_path;
 use crate::records::ledger::storage;
 use crate::records::ledger::undo::history::{ResourceHistory, RestoreTarget};
-use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, Resource, State, field};
+use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, State, field};
+use crate::records::ledger::undo::resource::Resource;
 use protocol::arguments::FromValue;
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -20,22 +22,22 @@ impl<'a> Restorer<'a> {
     fn paths_top_down(&self) -> Vec<(PathBuf, &'a Resource, &'a ResourceHistory)> {
         let history = self.history;
         let located =
-            history.resources.iter().filter_map(|(resource, path_history)| match resource {
-                Resource::Path(path) | Resource::Mount(path) => {
-                    Some((to_path(path), resource, path_history))
+            history.resources.iter().filter_map(|(resource, path_history)| match resource.kind() {
+                Some(Kind::File | Kind::Mount) => {
+                    Some((to_path(&resource.id.name), resource, path_history))
                 }
                 _ => None,
             });
         let mut all: Vec<_> = located.collect();
-        let is_mount = |resource: &Resource| matches!(resource, Resource::Mount(_));
+        let is_mount = |resource: &Resource| resource.kind() == Some(Kind::Mount);
         all.sort_by(|a, b| (&a.0, is_mount(a.1)).cmp(&(&b.0, is_mount(b.1))));
         all
     }
 
     pub(super) fn remove_paths(&mut self) -> Result<(), ModuleError> {
         for (path, resource, history) in self.paths_top_down().into_iter().rev() {
-            let result = match resource {
-                Resource::Mount(_) => self.unmount(resource, history),
+            let result = match resource.kind() {
+                Some(Kind::Mount) => self.unmount(resource, history),
                 _ => self.remove_new_path(&path, resource, history),
             };
             self.report_result(&resource.label(), result)?;
@@ -48,8 +50,8 @@ impl<'a> Restorer<'a> {
         // Mounting reads this file.
         all.sort_by_key(|(path, ..)| path != Path::new("/etc/fstab"));
         for (path, resource, history) in all {
-            let result = match resource {
-                Resource::Mount(_) => self.restore_setting(resource, history),
+            let result = match resource.kind() {
+                Some(Kind::Mount) => self.restore_setting(resource, history),
                 _ => self.restore_path(&path, resource, history),
             };
             self.report_result(&resource.label(), result)?;
@@ -110,9 +112,8 @@ impl<'a> Restorer<'a> {
 
     /// Fails for `KEY.pub` if `KEY` stays as the run has left it, since the two must match.
     fn require_restorable_private_key(&self, resource: &Resource) -> RestoreResult {
-        let Resource::Path(path) = resource else { return Ok(()) };
-        let Some(key) = path.strip_suffix(".pub") else { return Ok(()) };
-        let key = Resource::Path(key.to_owned());
+        let Some(key) = resource.id.name.strip_suffix(".pub") else { return Ok(()) };
+        let key = Resource::new(Kind::File, key);
         let is_unsaved = |path_history: &ResourceHistory| {
             path_history.unsaved_reason.is_some() && path_history.original_state().is_some()
         };
@@ -127,7 +128,7 @@ impl<'a> Restorer<'a> {
     /// Removes a file, a link or an empty directory.
     fn remove(&mut self, path: &Path, current: &Fields) -> RestoreResult {
         let kind = field(current, "kind");
-        if kind == "directory" {
+        if Kind::of(kind) == Kind::Directory {
             let mut names = self.host.files().list(path)?.unwrap_or_default();
             let ellipsis = if names.len() > MAX_NAMED_ENTRIES { ", …" } else { "" };
             names.truncate(MAX_NAMED_ENTRIES);
@@ -165,8 +166,7 @@ impl<'a> Restorer<'a> {
             return require_fully_restored(&target);
         };
         // A command may have created it in a temporary directory, which a task then removed.
-        if matches!(resource, Resource::Path(recorded_path) if current.is_none() && self.history.is_in_new_directory(recorded_path))
-        {
+        if current.is_none() && self.history.is_in_new_directory(&resource.id.name) {
             return Ok(());
         }
         self.require_restorable_private_key(resource)?;
@@ -188,7 +188,7 @@ impl<'a> Restorer<'a> {
         if let Some(current) = &current {
             let has_directory = [current, wanted]
                 .iter()
-                .any(|state_fields| field(state_fields, "kind") == "directory");
+                .any(|state_fields| Kind::of(field(state_fields, "kind")) == Kind::Directory);
             if differs("kind") && has_directory {
                 self.remove(path, current)?;
             } else {

@@ -2,9 +2,8 @@
 
 use super::{RestoreResult, Restorer, bool_field};
 use crate::Command;
-use crate::records::ledger::model::to_path;
 use crate::records::ledger::undo::history::ResourceHistory;
-use crate::records::ledger::undo::model::{Resource, ServiceManager};
+use crate::records::ledger::undo::resource::{Resource, ServiceManager};
 use crate::services::init_scripts::{DesiredService, InitSystem};
 use crate::services::systemd::{DesiredUnit, RunState, Scope};
 use protocol::change::{Action, Change};
@@ -50,7 +49,7 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        let Some((manager, name)) = resource.as_service() else { return Ok(()) };
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
             run: (bool_field(&wanted, "running") == Some(false)).then_some(RunState::Stopped),
@@ -60,13 +59,13 @@ impl Restorer<'_> {
         if desired.run.is_none() && desired.enabled.is_none() {
             return Ok(());
         }
-        if let Some(scope) = scope_of(*manager) {
+        if let Some(scope) = scope_of(manager) {
             let unit = self.host.units(scope).observe(name)?;
             if !unit.exists() && !unit.is_stoppable() {
                 return Ok(());
             }
         }
-        Ok(self.converge_service(*manager, name, &desired)?)
+        Ok(self.converge_service(manager, name, &desired)?)
     }
 
     /// Starts and enables services as they were before the reverted runs. If `restarts` is true,
@@ -101,8 +100,8 @@ impl Restorer<'_> {
         for (directory, scope) in [("systemd/system", Scope::System), ("systemd/user", Scope::User)]
         {
             let is_unit_file = |resource: &Resource| {
-                matches!(resource, Resource::Path(path)
-                    if to_path(path).ancestors().any(|parent| parent.ends_with(directory)))
+                let path = resource.id.path();
+                path.is_some_and(|path| path.ancestors().any(|parent| parent.ends_with(directory)))
             };
             let is_own_manager = rustix::process::geteuid().is_root() == (scope == Scope::System);
             if is_own_manager
@@ -121,7 +120,7 @@ impl Restorer<'_> {
     }
 
     fn start_service(&mut self, resource: &Resource, history: &ResourceHistory) -> RestoreResult {
-        let Resource::Service(manager, name) = resource else { return Ok(()) };
+        let Some((manager, name)) = resource.as_service() else { return Ok(()) };
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
             run: (bool_field(&wanted, "running") == Some(true)).then_some(RunState::Started),
@@ -130,14 +129,14 @@ impl Restorer<'_> {
             ..DesiredUnit::default()
         };
         if desired.run.is_some() || desired.enabled.is_some() || desired.masked.is_some() {
-            self.converge_service(*manager, name, &desired)?;
+            self.converge_service(manager, name, &desired)?;
         }
         Ok(())
     }
 
     fn restart_service(&mut self, resource: &Resource, is_reload: bool) -> RestoreResult {
-        let Resource::Service(manager, name) = resource else { return Ok(()) };
-        if let Some(scope) = scope_of(*manager) {
+        let Some((manager, name)) = resource.as_service() else { return Ok(()) };
+        if let Some(scope) = scope_of(manager) {
             let unit = self.host.units(scope).observe(name)?;
             if !unit.exists() {
                 return Ok(());
@@ -148,11 +147,11 @@ impl Restorer<'_> {
                 return Err("it is not running, so it is not restarted".into());
             }
             if unit.has_failed() && scope == Scope::System {
-                let change = Change::new(Action::Update, "unit", name.as_str());
+                let change = Change::new(Action::Update, "unit", name);
                 self.host.record_change(change.field("state", "failed", "started"));
                 // Without the reset, its start limit may still apply.
                 let commands = ["reset-failed", "start"]
-                    .map(|verb| Command::new(["systemctl", verb, "--", name.as_str()]));
+                    .map(|verb| Command::new(["systemctl", verb, "--", name]));
                 return Ok(self.host.run_unrecorded(&commands)?);
             }
             if unit.is_auto_restarted() && !is_reload {
@@ -160,6 +159,6 @@ impl Restorer<'_> {
             }
         }
         let run = Some(if is_reload { RunState::Reloaded } else { RunState::Restarted });
-        Ok(self.converge_service(*manager, name, &DesiredUnit { run, ..DesiredUnit::default() })?)
+        Ok(self.converge_service(manager, name, &DesiredUnit { run, ..DesiredUnit::default() })?)
     }
 }

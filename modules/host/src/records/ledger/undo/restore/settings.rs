@@ -5,8 +5,10 @@ use crate::files::edit::crontabs::Crontab;
 use crate::files::encoding;
 use crate::records::ledger::storage;
 use crate::records::ledger::undo::history::ResourceHistory;
-use crate::records::ledger::undo::model::{Fields, Resource, field};
+use crate::records::ledger::undo::model::{Fields, field};
+use crate::records::ledger::undo::resource::Resource;
 use crate::system::mounts::FstabEntry;
+use protocol::model::kind::Kind;
 use std::path::Path;
 
 /// Mount options that a remount keeps, each with the option that clears it.
@@ -30,10 +32,12 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Resource::Crontab(user) = resource else { return Ok(()) };
+        if resource.kind() != Some(Kind::Crontab) {
+            return Ok(());
+        }
         let (current, target) = self.current_and_target(resource, history)?;
         if current.is_some() && target.state.is_none() {
-            let crontab = Crontab::User(user.clone());
+            let crontab = Crontab::User(resource.crontab_user());
             self.write_crontab(&crontab, "", history.is_secret)?;
             self.host.remove_empty_crontab(&crontab)?;
         }
@@ -56,7 +60,7 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        let Resource::Mount(path) = resource else { return Ok(()) };
+        let Some(path) = resource.name_of(Kind::Mount) else { return Ok(()) };
         let (current, target) = self.current_and_target(resource, history)?;
         if let Some(current) = current.filter(|_| target.state.is_none()) {
             self.host.mounts().unmount(&fstab_entry(path, &current))?;
@@ -70,25 +74,30 @@ impl Restorer<'_> {
         resource: &Resource,
         history: &ResourceHistory,
     ) -> RestoreResult {
-        if !matches!(resource, Resource::Crontab(_) | Resource::Mount(_) | Resource::Parameter(_)) {
+        if !matches!(resource.kind(), Some(Kind::Crontab | Kind::Mount | Kind::Parameter)) {
             return Ok(());
         }
         let (current, target) = self.current_and_target(resource, history)?;
         let Some(wanted) = target.state.as_ref().filter(|_| target.state != current) else {
             return require_fully_restored(&target);
         };
-        match (resource, &current) {
-            (Resource::Crontab(user), _) => {
+        let name = &resource.id.name;
+        match (resource.id.kind(), &current) {
+            (Kind::Crontab, _) => {
                 let text = encoding::decode_lossless(&self.saved_content(wanted, history)?);
-                self.write_crontab(&Crontab::User(user.clone()), &text, history.is_secret)?;
+                self.write_crontab(
+                    &Crontab::User(resource.crontab_user()),
+                    &text,
+                    history.is_secret,
+                )?;
             }
-            (Resource::Mount(path), None) => {
+            (Kind::Mount, None) => {
                 // Only fstab has the options and credentials that the kernel does not report.
                 let fstab = Some(Path::new("/etc/fstab"));
-                self.host.mounts().mount(&fstab_entry(path, wanted), fstab, false)?;
+                self.host.mounts().mount(&fstab_entry(name, wanted), fstab, false)?;
             }
-            (Resource::Mount(path), Some(current)) => self.remount(path, current, wanted)?,
-            (Resource::Parameter(name), Some(current)) => {
+            (Kind::Mount, Some(current)) => self.remount(name, current, wanted)?,
+            (Kind::Parameter, Some(current)) => {
                 let (old, new) = (field(current, "value"), field(wanted, "value"));
                 if let Some(output) = self.host.set_sysctl(name, old, new, true)? {
                     output.require_success(&format!("cannot set {name}"))?;
