@@ -390,9 +390,10 @@ fn route_messages(
 ///
 /// # Errors
 /// The job cannot be read, or its result cannot be written.
-pub fn run_async_job(input: impl Read) -> io::Result<()> {
-    let mut job = Job::receive(input)?;
+pub fn run_async_job(mut input: impl Read) -> io::Result<()> {
+    let mut job = Job::receive(&mut input)?;
     let mut host = Host::new(Box::new(BundledContents(std::mem::take(&mut job.contents))));
+    host.receive_job_permit(input)?;
     let (children, watchdog_job, timeout) =
         (host.children(), job.clone(), Duration::from_secs(job.seconds));
     let (timed_out, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));

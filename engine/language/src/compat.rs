@@ -6,6 +6,7 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+mod missing_file;
 
 pub(crate) mod files_checkout {
     pub use crate::files::checkout::{

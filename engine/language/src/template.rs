@@ -28,6 +28,7 @@ use crate::yaml::Node;
 pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
 use environment::Environments;
 pub use plugins::missing_plugin_error;
+use protocol::model::text::Text;
 use protocol::value::Value;
 pub use rendering::allocator::Allocator;
 pub use rendering::condition::{Condition, reads_variables, sole_expression};
@@ -241,6 +242,12 @@ impl Templates {
     /// unknown values and the parts that depend on them, and [`crate::vault::REDACTED`] replaces
     /// secrets. Returns `None` if the rest cannot be rendered either.
     pub fn render_partial(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
+        self.render_with_gaps(node, scope).as_ref().map(Text::to_string)
+    }
+
+    /// Like `render_partial`, but keeps the gaps apart from text that only looks like them.
+    #[doc(hidden)]
+    pub fn render_with_gaps(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<Text> {
         let try_render = || partial::render_string_partially(node, &self.new_frame(scope));
         try_render().or_else(|| unreadable::with_all_defined(try_render).flatten())
     }
@@ -253,6 +260,17 @@ impl Templates {
         options: &[(&'static str, String)],
         scope: &Arc<dyn Scope>,
     ) -> Option<String> {
+        self.render_file_with_gaps(file, options, scope).as_ref().map(Text::to_string)
+    }
+
+    /// Like `render_file_partial`, but keeps the gaps apart from text that only looks like them.
+    #[doc(hidden)]
+    pub fn render_file_with_gaps(
+        &self,
+        file: &Source,
+        options: &[(&'static str, String)],
+        scope: &Arc<dyn Scope>,
+    ) -> Option<Text> {
         let location = SourceLocation { source: file.clone(), line: 1, column: 1, length: 0 };
         let try_render = || {
             partial::render_file_partially(file.text(), options, &location, &self.new_frame(scope))

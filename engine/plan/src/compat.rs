@@ -7,6 +7,7 @@
 #[cfg_attr(clippy, deprecated)]
 mod methods;
 mod review;
+mod task_name;
 
 pub use crate::{
     PlannedResult as Row, SerialBatch as Wave, UndeclaredResources as Left, field_diff as differs,

@@ -567,10 +567,7 @@ impl AnsibleOutput {
             }
             Event::ItemDone { task, host, result } => self.print_status_line(task, host, result),
             Event::Retry { task, host, left } => {
-                let name_without_role = task
-                    .name
-                    .split_once(" : ")
-                    .map_or(task.name.as_str(), |(_, name_without_role)| name_without_role);
+                let (_, name_without_role) = task.role_and_name();
                 // As in Ansible, the upcoming attempt is already counted.
                 let left = left - 1;
                 self.console.print_line(&self.paint.cyan(&format!(

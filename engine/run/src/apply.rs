@@ -27,7 +27,7 @@ pub use maintenance::drift::DriftCoverageGaps;
 pub use maintenance::drift::PENDING_HANDLER;
 pub use maintenance::drift::UncheckedTask;
 pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
-pub use maintenance::inject_drift::InjectedDrift;
+pub use maintenance::inject_drift::TaskInjection;
 pub use maintenance::ledgers::UserLedger;
 #[doc(hidden)]
 pub use maintenance::pending_handlers::StoredHandlers;

@@ -3,6 +3,7 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod injected_drift;
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
@@ -10,6 +11,7 @@ pub(crate) mod settings;
 
 /// Documented items of `apply`, unlike the aliases below.
 pub(crate) mod apply_settings {
+    pub use super::injected_drift::InjectedDrift;
     pub use super::settings::{MoreSettings, OfflineSettings, RunSetup, Settings, UndoSettings};
 }
 

@@ -12,7 +12,7 @@ use plan::event::{Observer, Observers};
 use plan::{Plan, Recorder};
 use report::live::ProgressDisplay;
 use report::plan::text;
-use run::apply::{InjectedDrift, PruneSettings, Run};
+use run::apply::{PruneSettings, Run, TaskInjection};
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
@@ -171,14 +171,14 @@ impl TestRun<'_> {
         let run = session.new_run(true, Arc::new(Observers(Vec::new())))?;
         run.enable_host_locking();
         let injected_drift = runtime()?.block_on(async {
-            let injected_drift = run.inject_drift(&self.hosts).await;
+            let injected_drift = run.inject_task_drift(&self.hosts).await;
             run.remotes.close().await;
             injected_drift
         });
         let drift = self.drift()?;
         let undetected: Vec<String> = injected_drift
             .iter()
-            .flat_map(|host_drift| undetected_changes(host_drift, &drift))
+            .flat_map(|injection| undetected_changes(injection, &drift))
             .collect();
         if !undetected.is_empty() {
             return Ok(Err(format!("drift did not detect:\n  {}", undetected.join("\n  "))));
@@ -194,10 +194,10 @@ impl TestRun<'_> {
                 text::render_changes_only(&remaining_drift, Paint::stdout())
             )));
         }
-        let count: usize = injected_drift.iter().map(|host_drift| host_drift.changes.len()).sum();
+        let count: usize = injected_drift.iter().map(|injection| injection.changes.len()).sum();
         let problems: Vec<&str> = injected_drift
             .iter()
-            .flat_map(|host_drift| &host_drift.troubles)
+            .flat_map(|injection| &injection.failure)
             .map(String::as_str)
             .collect();
         let problems = if problems.is_empty() {
@@ -264,17 +264,17 @@ fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diag
     Ok((recorder.plan(), run, progress.failure_report()))
 }
 
-/// Returns the tampered resources on a host that drift did not report.
-fn undetected_changes(injected_drift: &InjectedDrift, drift: &Plan) -> Vec<String> {
-    let rows = || drift.host_results(&injected_drift.host).map(|(_, row)| row);
+/// Returns the tampered resources of a task that drift did not report. A failed check of that task
+/// counts as a report.
+fn undetected_changes(injection: &TaskInjection, drift: &Plan) -> Vec<String> {
     let is_reported = |name: &str| {
-        rows().any(|row| {
+        drift.host_results(&injection.host).any(|(task, row)| {
             row.changes.iter().any(|change| change.name == name)
-                || row.failed && row.reason.as_ref().is_some_and(|why| why.contains(name))
+                || row.failed && task.place == injection.place
         })
     };
-    let undetected = injected_drift.changes.iter().filter(|change| !is_reported(&change.name));
+    let undetected = injection.changes.iter().filter(|change| !is_reported(&change.name));
     undetected
-        .map(|change| format!("{}: {} {}", injected_drift.host, change.kind, change.name))
+        .map(|change| format!("{}: {} {}", injection.host, change.kind, change.name))
         .collect()
 }

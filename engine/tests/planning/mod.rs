@@ -7,6 +7,7 @@ mod comment;
 mod delegates;
 mod diff;
 mod escaping;
+mod literal_text;
 mod order;
 mod prediction;
 mod python_modules;

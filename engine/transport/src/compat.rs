@@ -6,6 +6,7 @@
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+mod worker_errors;
 
 pub use crate::container::ContainerConnection as Inside;
 pub use crate::{

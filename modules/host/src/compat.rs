@@ -3,6 +3,7 @@
 //!
 //! Each submodule is re-exported by the module that it is named after.
 
+mod http_error;
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;

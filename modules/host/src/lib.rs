@@ -187,6 +187,8 @@ struct TaskState {
     is_check_only: bool,
     /// True in a plan with `--observe`.
     observes: bool,
+    /// True if placeholders replace some values in the arguments.
+    has_gaps: bool,
     warnings: Vec<String>,
     /// Maps resolved symlink targets to the paths that the module requested.
     requested_paths: HashMap<PathBuf, PathBuf>,
@@ -262,6 +264,19 @@ impl Host {
         let environment = std::mem::take(&mut self.programs.environment);
         self.begin_module_run(false, environment);
         self.set_timeout(timeout);
+    }
+
+    /// Sets whether placeholders replace some values in the current module run's arguments.
+    #[doc(hidden)]
+    pub fn set_has_gaps(&mut self, has_gaps: bool) {
+        self.task.has_gaps = has_gaps;
+    }
+
+    /// Returns true if a part of this text from the arguments is known only after apply. If the
+    /// request has no such gaps, all text is the user's own, even if it looks like a placeholder.
+    #[doc(hidden)]
+    pub fn has_gap(&self, text: &str) -> bool {
+        self.task.has_gaps && text.contains(protocol::value::UNKNOWN_PLACEHOLDER)
     }
 
     /// Discards the overlay, that is, all changes that the plan has simulated.

@@ -278,7 +278,8 @@ impl Host {
             change.brought_by =
                 self.assumptions.as_ref().and_then(|assumptions| assumptions.possible_creator());
         }
-        if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
+        if matches!(Kind::of(&change.kind), Kind::User | Kind::Group | Kind::Hostname | Kind::Mount)
+        {
             self.record_root_required(|| format!("change the {} {}", change.kind, change.name));
         }
         self.track_change(&change);

@@ -10,6 +10,8 @@
 //! recorded anything is stopped and dry-run: it runs as a plan, the changes of that plan are
 //! checked, and then it runs again.
 
+pub(crate) mod job;
+
 use crate::{Host, protection};
 use hmac::{Hmac, Mac};
 use protocol::change::{Action, Change, Field};
@@ -85,14 +87,8 @@ impl ReviewRestriction {
     /// Returns true if a change needs no decision from the controller: the permission covers it, or
     /// the controller has already approved it.
     fn permits(&self, change: &Change) -> bool {
-        match &self.permission {
-            Permission::Any => true,
-            Permission::ReadOnly => false,
-            Permission::Reviewed { key, permit } => {
-                !permit.is_empty() && permit.permits(&with_fingerprints(change, key))
-                    || digest(change).is_some_and(|digest| self.approved.contains(&digest))
-            }
-        }
+        is_permitted(&self.permission, change)
+            || digest(change).is_some_and(|digest| self.approved.contains(&digest))
     }
 
     fn require_unprotected(&mut self, change: &Change) -> Result<(), ModuleError> {
@@ -106,6 +102,16 @@ impl ReviewRestriction {
 
     fn is_read_only(&self) -> bool {
         matches!(self.permission, Permission::ReadOnly)
+    }
+}
+
+fn is_permitted(permission: &Permission, change: &Change) -> bool {
+    match permission {
+        Permission::Any => true,
+        Permission::ReadOnly => false,
+        Permission::Reviewed { key, permit } => {
+            !permit.is_empty() && permit.permits(&with_fingerprints(change, key))
+        }
     }
 }
 

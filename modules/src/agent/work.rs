@@ -374,6 +374,7 @@ fn execute_request(
     host.set_notifier(notifier);
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = has_secrets;
+    host.set_has_gaps(unknown_source.is_some());
     redacted_content.into_iter().for_each(|text| host.set_redacted_content(text));
     host.unseen = is_result_unused;
     host.is_awaited = !is_before_any_change;
@@ -569,7 +570,7 @@ fn start_async_job(find: ModuleLookup, host: &mut Host, mut request: Request) ->
             host.check_by_dry_run(module, |host| run_module(find, host, module, args))?;
         }
         host.persist_pending_handlers();
-        job.start()
+        job.start_reviewed(host)
     });
     match started {
         Ok(returns) => response.returns = returns,

@@ -697,3 +697,27 @@ fn unknown_values_leave_gaps_in_strings() {
         "nor one that a macro takes along"
     );
 }
+
+#[test]
+fn text_that_looks_like_a_placeholder_is_not_a_gap() {
+    use protocol::model::text::Gap;
+    let scope = data_scope([
+        ("s", Value::str("pw").into_secret()),
+        ("u", Value::unknown("u")),
+        ("note", Value::str("(sensitive) (known after apply)")),
+    ]);
+    for (template, shown, gaps) in [
+        ("(sensitive) {{ u }}", "(sensitive) (known after apply)", [true, false]),
+        ("(known after apply) {{ s }}", "(known after apply) (sensitive)", [false, true]),
+        ("{% set x = note %}{{ x | length }} {{ s }}", "31 (sensitive)", [false, true]),
+        (
+            "{% for x in [note] %}{% if x %}yes{% endif %}{% endfor %} {{ s }}",
+            "yes (sensitive)",
+            [false, true],
+        ),
+    ] {
+        let text = Templates::new().render_with_gaps(&template_node(template), &scope).unwrap();
+        assert_eq!(text.to_string(), shown);
+        assert_eq!([text.has(Gap::Unknown), text.has(Gap::Secret)], gaps, "{template}");
+    }
+}

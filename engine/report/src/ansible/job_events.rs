@@ -155,10 +155,7 @@ impl JobEvents {
             lock(&self.state).task_uuids.insert(task.id, uuid.clone());
             uuid
         });
-        let (role, task_name) = task
-            .name
-            .split_once(" : ")
-            .map_or((None, task.name.as_str()), |(role, task_name)| (Some(role), task_name));
+        let (role, task_name) = task.role_and_name();
         let location = task.at.as_ref().map(|at| {
             let path = std::path::absolute(at.source.path())
                 .unwrap_or_else(|_| at.source.path().to_path_buf());

@@ -164,11 +164,11 @@ impl Inspector {
     }
 
     /// Returns true if the question selects this task, or no particular task. `name` is its rendered
-    /// name, prefixed with its role.
-    pub(crate) fn selects_task(&self, task: &Task, name: &str) -> bool {
+    /// name, prefixed with its `role`.
+    pub(crate) fn selects_task(&self, task: &Task, name: &str, role: Option<&str>) -> bool {
         let Some(selector) = &self.question.task else { return true };
         let raw_name = task.name.as_ref().and_then(Node::as_str);
-        let without_role = name.split_once(" : ").map(|(_, task_name)| task_name);
+        let without_role = role.and_then(|role| name.strip_prefix(role)?.strip_prefix(" : "));
         let mut names = [Some(name), without_role, raw_name].into_iter().flatten();
         let is_at_location = |(file, line): (&str, &str)| {
             let (selected_file, task_file) = (Path::new(file), task.place.source.path());

@@ -87,7 +87,7 @@ impl Options {
             },
             Err(errors) => {
                 errors.iter().for_each(|error| eprint(&Paint::stderr().red(&error_block(error))));
-                let is_missing_file = errors.iter().any(is_missing_file_error);
+                let is_missing_file = errors.iter().any(Diagnostic::is_missing_file);
                 if is_missing_file { EXIT_ERROR } else { EXIT_PARSE_ERROR }
             }
         }
@@ -326,21 +326,6 @@ impl Options {
             print(&format!("      TASK {}\n", tags(&all)));
         }
     }
-}
-
-/// Returns true for a missing playbook, role, file or handler, which Ansible does not treat as a
-/// parser error.
-///
-/// The released `Kind` enum cannot get another variant. This therefore uses Ansible's wording of
-/// the error (`said`), which never changes because playbooks match on it.
-fn is_missing_file_error(error: &Diagnostic) -> bool {
-    let phrases = [
-        "was not found in",
-        "Could not find or access",
-        "could not be found",
-        "does not appear to be a file",
-    ];
-    error.said.as_ref().is_some_and(|message| phrases.iter().any(|phrase| message.contains(phrase)))
 }
 
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.

@@ -9,11 +9,10 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use plan::event::Observers;
 use plan::{Plan, Recorder};
 use protocol::change::ResourcePattern;
+use protocol::model::kind::Kind;
 use report::live::ProgressDisplay;
 use report::plan::text;
-use run::apply::{
-    DriftCoverageGaps, PENDING_HANDLER, UncheckedTask, UnknownDrift, UnknownDriftReason,
-};
+use run::apply::{DriftCoverageGaps, UncheckedTask, UnknownDrift, UnknownDriftReason};
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -215,7 +214,7 @@ fn format_summary(plan: &Plan, unverified: &DriftCoverageGaps, has_diff_lines: b
     let hosts: Vec<&str> = plan.hosts().into_iter().filter(is_known).collect();
     let resources_of = |host| {
         changes(host)
-            .filter(|change| change.kind != PENDING_HANDLER)
+            .filter(|change| Kind::of(&change.kind) != Kind::Handler)
             .map(|c| (&c.kind, &c.name))
             .collect::<HashSet<_>>()
             .len()
@@ -224,7 +223,7 @@ fn format_summary(plan: &Plan, unverified: &DriftCoverageGaps, has_diff_lines: b
     let handlers = hosts
         .iter()
         .flat_map(|host| changes(host))
-        .filter(|change| change.kind == PENDING_HANDLER)
+        .filter(|change| Kind::of(&change.kind) == Kind::Handler)
         .count();
     let drifted_hosts = hosts.iter().filter(|host| changes(host).next().is_some()).count();
     let totals = plan.totals();

@@ -9,7 +9,6 @@ use super::messages::{
 use super::streams::{RemoteStdin, STREAM_WINDOW_BYTES};
 use super::tunnel::Tunnel;
 use super::user_switch::{SessionUser, probe_script};
-use crate::ssh::NO_CHANNEL_MESSAGE;
 use crate::{
     Channel, Connection, ConnectionKind, StartError, connection_lost_error, validate_user_name,
 };
@@ -388,11 +387,7 @@ impl Route {
             .await;
         if let Err(error) = started {
             lock(&link.channels).remove(&channel);
-            return Err(if error.summary.ends_with(NO_CHANNEL_MESSAGE) {
-                StartError::NoChannel(error)
-            } else {
-                StartError::Other(error)
-            });
+            return Err(StartError::from_worker(error));
         }
         let (stdin, input) = RemoteStdin::new();
         let [(stdout, stdout_writer), (stderr, stderr_writer)] =

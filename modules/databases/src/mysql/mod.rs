@@ -13,7 +13,6 @@ mod xml;
 
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::path::{Path, PathBuf};
 pub(crate) use xml::{Table, parse_tables};
 
@@ -91,7 +90,7 @@ impl Login {
                 is_pending: false,
             };
             // The password may contain the placeholder for a value that is known only after apply.
-            let version_output = match client.option_file_content.contains(UNKNOWN_PLACEHOLDER) {
+            let version_output = match host.has_gap(&client.option_file_content) {
                 true => Err(ModuleError::Unknown("the login password".into())),
                 false => client.query("SELECT VERSION() AS v", None, host),
             };

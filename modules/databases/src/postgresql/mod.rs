@@ -12,7 +12,7 @@ pub mod user;
 
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::{Map, UNKNOWN_PLACEHOLDER};
+use protocol::value::Map;
 use serde_json::Value as Json;
 
 protocol::choices! {
@@ -83,7 +83,7 @@ impl Login {
         let mut client = self.client(database);
         client.apply_environment(host);
         // The password may contain the placeholder for a value that is known only after apply.
-        let login_output = match self.password.contains(UNKNOWN_PLACEHOLDER) {
+        let login_output = match host.has_gap(&self.password) {
             true => Err(ModuleError::Unknown("the login password".into())),
             false => client.query("SHOW server_version_num;", host),
         };

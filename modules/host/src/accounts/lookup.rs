@@ -8,7 +8,7 @@ use crate::overlay::creators::HostObject;
 pub use crate::overlay::is_absent;
 use crate::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
 #[doc(hidden)]
@@ -128,7 +128,7 @@ impl<'a> AccountResolver<'a> {
     /// task may create it, returns a placeholder ID or `ModuleError::Unknown`; otherwise fails.
     fn missing_account_id(&mut self, kind: AccountKind, name: &str) -> Result<u32, ModuleError> {
         // In a plan, the name itself may be known only after apply.
-        if !self.host.live && name.contains(UNKNOWN_PLACEHOLDER) {
+        if self.host.has_gap(name) {
             self.host.overlay.set_state(kind.pending_kind(), name, Value::Null);
             return Ok(placeholder_id(name));
         }

@@ -346,14 +346,7 @@ pub enum HttpError {
 
 /// The reason in [`HttpError::Request`] if the host name cannot be resolved. Adding a variant for
 /// this would break the public API.
-const HOST_NOT_FOUND: &str = "the host name is not known";
-
-impl HttpError {
-    /// Returns true if the server's host name has no address.
-    pub fn is_host_not_found(&self) -> bool {
-        matches!(self, HttpError::Request(why) if why == HOST_NOT_FOUND)
-    }
-}
+pub(crate) const HOST_NOT_FOUND: &str = "the host name is not known";
 
 impl From<String> for HttpError {
     fn from(why: String) -> HttpError {

@@ -168,8 +168,12 @@ impl Packages<'_> {
                 .host
                 .check_changes(&steps.iter().map(|step| step.to_change(None)).collect::<Vec<_>>());
         }
-        let Some(reviewed) = self.host.reviewed.as_ref().filter(|_| self.host.is_live()) else {
+        if !self.host.is_live() {
             return Ok(());
+        }
+        let is_reviewed = |step: &PackageStep| match &self.host.reviewed {
+            Some(reviewed) => released::is_reviewed(reviewed, step),
+            None => self.host.job_permit().is_none_or(|job| job.permits(&step.to_change(None))),
         };
         let describe_step = |step: &PackageStep| match (&step.before, &step.after) {
             (_, None) if !step.unknown => format!("removing {}", step.name),
@@ -179,11 +183,8 @@ impl Packages<'_> {
                 after.as_ref().map(|version| format!(" {version}")).unwrap_or_default()
             ),
         };
-        let unreviewed: Vec<String> = steps
-            .iter()
-            .filter(|step| !released::is_reviewed(reviewed, step))
-            .map(describe_step)
-            .collect();
+        let unreviewed: Vec<String> =
+            steps.iter().filter(|step| !is_reviewed(step)).map(describe_step).collect();
         if unreviewed.is_empty() {
             return Ok(());
         }

@@ -9,7 +9,7 @@ use crate::state_files::pending_handlers;
 use protocol::messages::{PendingHandler, ReviewedPackages};
 
 /// Returns true if a reviewed plan includes a step, allowing for what the plan could not know.
-/// Only library callers and async jobs have their packages in this form.
+/// Only library callers have their packages in this form.
 pub(super) fn is_reviewed(reviewed: &ReviewedPackages, step: &PackageStep) -> bool {
     // `come` lists installations and `go` removals. `open` allows unlisted installations.
     let planned = reviewed.come.iter().find(|(name, _)| *name == step.name);

@@ -5,6 +5,7 @@
 use super::python::parse_cached_libraries;
 use crate::Host;
 use crate::command::{io_error_message, systemd_scope};
+use crate::review::job::JobPermit;
 use protocol::change::Change;
 use protocol::messages;
 use protocol::messages::{Request, Response, Status};
@@ -100,6 +101,16 @@ impl Job {
     /// Starts the job in a detached process that outlives this one, and returns its initial status
     /// (`ansible_job_id`, `results_file` …).
     pub fn start(&self) -> Result<Map, ModuleError> {
+        self.start_with(None)
+    }
+
+    /// Like `start`, but restricts the job to the packages that the current request may change.
+    #[doc(hidden)]
+    pub fn start_reviewed(&self, host: &Host) -> Result<Map, ModuleError> {
+        self.start_with(host.permit_for_job())
+    }
+
+    fn start_with(&self, permit: Option<JobPermit>) -> Result<Map, ModuleError> {
         let directory = self.file.parent().unwrap_or(Path::new("/"));
         let io_failure = |action: &str, path: &Path, e: &io::Error| {
             ModuleError::failed(format!(
@@ -130,7 +141,9 @@ impl Job {
         }
         let mut child = process.spawn().map_err(|e| io_failure("start", program, &e))?;
         if let Some(mut stdin) = child.stdin.take() {
-            messages::write_frame(&mut stdin, self)
+            // The released `Job` has no field for the permit, which therefore follows it.
+            messages::encode(self)
+                .and_then(|job| stdin.write_all(&[job, messages::encode(&permit)?].concat()))
                 .map_err(|e| io_failure("send the job to", program, &e))?;
         }
         // Reap the child, or it would remain a zombie for as long as the agent runs.

@@ -70,6 +70,11 @@ impl Text {
         Text { first: transform(&self.first), rest }
     }
 
+    /// Returns the literal text before the first gap.
+    pub fn literal_prefix(&self) -> &str {
+        &self.first
+    }
+
     /// Returns true if the text has a gap of this kind.
     pub fn has(&self, gap: Gap) -> bool {
         self.rest.iter().any(|(other, _)| *other == gap)

@@ -31,8 +31,7 @@ pub struct Request {
     /// What the request must not destroy, whatever its permission.
     #[serde(default, skip_serializing_if = "Protection::is_empty")]
     pub protection: Protection,
-    /// The reviewed package changes of an async job. The job runs without a permission, because it
-    /// cannot reach the controller.
+    /// The reviewed package changes of a released request. Only library callers set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reviewed_packages: Option<ReviewedPackages>,
     /// The short name of the module to run, or to which the operation's changes are attributed.

@@ -5,7 +5,7 @@ use host::Host;
 use host::accounts::{Ageing, DesiredKeyPair, DesiredUser, User};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::Value;
 use std::path::PathBuf;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -141,7 +141,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let user = host
         .accounts()
         .converge_user(&args.name, &DesiredUser { seuser, ..desired_user(args)? })?;
-    let mut outcome = with_warnings(args, add_return_values(args, base_outcome, &user, existed));
+    let mut outcome =
+        with_warnings(args, host, add_return_values(args, base_outcome, &user, existed));
     if let Some(seuser) = ignored_seuser {
         let warning =
             "SELinux is not enabled on this system. The 'seuser' parameter will be ignored.";
@@ -181,9 +182,9 @@ fn validate_local_args(args: &Args) -> Result<(), ModuleError> {
 
 /// Adds warnings to the outcome for a password that is not hashed, and for `append` without
 /// `groups`.
-fn with_warnings(args: &Args, outcome: Outcome) -> Outcome {
+fn with_warnings(args: &Args, host: &Host, outcome: Outcome) -> Outcome {
     let outcome = match &args.password {
-        Some(password) if !is_hash(password) && !password.contains(UNKNOWN_PLACEHOLDER) => outcome.warn(
+        Some(password) if !is_hash(password) && !host.has_gap(password) => outcome.warn(
             "The input password appears not to have been hashed. The 'password' argument must be encrypted for this module to work properly.",
         ),
         _ => outcome,

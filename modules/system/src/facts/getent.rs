@@ -3,6 +3,7 @@
 use contract::{arguments, module};
 use host::overlay::creators::HostObject;
 use host::{Command, Host};
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::Path;
@@ -118,15 +119,15 @@ fn apply_planned_changes(
         return Ok(false);
     }
     let kind = match args.database.as_str() {
-        "passwd" | "shadow" => "user",
-        "group" | "gshadow" => "group",
+        "passwd" | "shadow" => Kind::User,
+        "group" | "gshadow" => Kind::Group,
         _ => return Ok(true),
     };
     let is_requested = |name: &str| {
         args.key.as_deref().is_none_or(|key| key == name) || entries.contains_key(name)
     };
     let planned: Vec<String> = host
-        .planned_resources(kind)
+        .planned_resources(kind.name())
         .into_iter()
         .map(|(name, _)| name)
         .filter(|name| is_requested(name))
@@ -137,15 +138,15 @@ fn apply_planned_changes(
             None => entries.shift_remove(name.as_str()),
         };
     }
-    if kind == "group" && !host.planned_resources("user").is_empty() {
+    if kind == Kind::Group && !host.planned_resources(Kind::User.name()).is_empty() {
         entries.values_mut().for_each(|fields| *fields = with_unknown_members(fields));
     }
     Ok(match args.key.as_deref() {
         Some(key) if entries.is_empty() && planned.is_empty() => {
             let account =
-                if kind == "user" { HostObject::User(key) } else { HostObject::Group(key) };
+                if kind == Kind::User { HostObject::User(key) } else { HostObject::Group(key) };
             let id_may_be_assigned =
-                key.parse::<u32>().is_ok() && !host.planned_resources(kind).is_empty();
+                key.parse::<u32>().is_ok() && !host.planned_resources(kind.name()).is_empty();
             !id_may_be_assigned && host.pending_creator(account).is_none()
         }
         Some(_) => true,

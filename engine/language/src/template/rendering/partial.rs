@@ -1,5 +1,5 @@
-//! Partial rendering for plans: values that are unknown until apply are replaced with
-//! [`UNKNOWN_PLACEHOLDER`], and the rest is shown.
+//! Partial rendering for plans: secrets and values that are unknown until apply become gaps, and the
+//! rest is shown. While a template runs, each gap is a marker in its strings.
 
 use super::evaluate::{render_by_name, restore_trailing_newlines, strip_trailing_newline};
 use super::files::split_header;
@@ -7,7 +7,7 @@ use crate::source::SourceLocation;
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, CHECK_PLACEHOLDERS, END_ASSIGNMENT, END_CONDITION,
-    END_MACRO_DEFINITION, END_OUTPUT, LAST_KNOWN, UNKNOWN,
+    END_MACRO_DEFINITION, END_OUTPUT, LAST_KNOWN, SECRET_MARKER, UNKNOWN, UNKNOWN_MARKER,
 };
 use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::output_text;
@@ -15,10 +15,9 @@ use crate::template::values::errors::template_error;
 use crate::template::values::frame::Frame;
 use crate::template::values::taint::{self, Taint, TaintKind};
 use crate::template::values::undefined::Placeholder;
-use crate::vault::REDACTED;
 use crate::yaml::Node;
 use minijinja::{Environment, Error, Value as JinjaValue};
-use protocol::value::UNKNOWN_PLACEHOLDER;
+use protocol::model::text::{Gap, Text};
 use std::cell::RefCell;
 use std::sync::Arc;
 
@@ -61,16 +60,16 @@ fn end_tracking() -> TaintKind {
     taint::take_since(before)
 }
 
-/// Ends a printed expression and returns what to print: its value, `UNKNOWN_PLACEHOLDER` if it
-/// depends on an unknown value, or `REDACTED` if on a secret.
+/// Ends a printed expression and returns what to print: its value, `UNKNOWN_MARKER` if it
+/// depends on an unknown value, or `SECRET_MARKER` if on a secret.
 fn end_output(_: bool, value: JinjaValue) -> JinjaValue {
     match end_tracking() {
         TaintKind::Clean => value,
         // A string that already contains placeholders is printed as is. Anything else derived from
         // one becomes a placeholder.
         TaintKind::PartialString if has_placeholders(&value) => value,
-        TaintKind::PartialString | TaintKind::Unknown => JinjaValue::from(UNKNOWN_PLACEHOLDER),
-        TaintKind::Secret => JinjaValue::from(REDACTED),
+        TaintKind::PartialString | TaintKind::Unknown => JinjaValue::from(UNKNOWN_MARKER),
+        TaintKind::Secret => JinjaValue::from(SECRET_MARKER),
     }
 }
 
@@ -116,9 +115,9 @@ fn end_condition(_: bool, value: JinjaValue) -> bool {
     is_unknown_or_secret
 }
 
-/// Returns true for a string that contains the placeholder `UNKNOWN_PLACEHOLDER` or `REDACTED`.
+/// Returns true for a string that contains the marker of a gap.
 fn has_placeholders(value: &JinjaValue) -> bool {
-    value.as_str().is_some_and(|text| text.contains(UNKNOWN_PLACEHOLDER) || text.contains(REDACTED))
+    value.as_str().is_some_and(|text| text.contains(UNKNOWN_MARKER) || text.contains(SECRET_MARKER))
 }
 
 /// Runs `render`, then discards any output expressions that an error left unfinished.
@@ -130,15 +129,14 @@ fn without_unfinished_expressions<T>(render: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Renders a template file partially, with `UNKNOWN_PLACEHOLDER` for unknown values and
-/// [`REDACTED`] for secrets. Returns `None` on an error, or if those values cannot be separated
-/// from the rest.
+/// Renders a template file partially, with gaps for unknown values and secrets. Returns `None` on
+/// an error, or if those values cannot be separated from the rest.
 pub(crate) fn render_file_partially(
     text: &str,
     options: &[(&str, String)],
     location: &SourceLocation,
     frame: &Arc<Frame>,
-) -> Option<String> {
+) -> Option<Text> {
     let (syntax, body, lines) = split_header(text, options).ok()?;
     render_partially(
         &syntax,
@@ -152,7 +150,7 @@ pub(crate) fn render_file_partially(
 
 /// Renders a playbook string partially, as `render_file_partially` does. Also returns `None` if the
 /// string is not a template or comes from an encrypted file.
-pub(crate) fn render_string_partially(node: &Node, frame: &Arc<Frame>) -> Option<String> {
+pub(crate) fn render_string_partially(node: &Node, frame: &Arc<Frame>) -> Option<Text> {
     let text =
         node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
     let (syntax, body, _) = Syntax::from_header(text).ok()?;
@@ -175,7 +173,7 @@ fn render_partially(
     location: &SourceLocation,
     line_offset: Option<usize>,
     frame: &Arc<Frame>,
-) -> Option<String> {
+) -> Option<Text> {
     let name = template_name::for_partial_render(name);
     let (result, dependencies) = taint::run_isolated(|| {
         without_unfinished_expressions(|| {
@@ -185,5 +183,22 @@ fn render_partially(
     if dependencies.secret || !dependencies.unknown.is_empty() {
         return None;
     }
-    output_text(&restore_trailing_newlines(result.ok()?, body, &syntax.newline)).ok()
+    let output = output_text(&restore_trailing_newlines(result.ok()?, body, &syntax.newline));
+    Some(markers_to_gaps(&output.ok()?))
+}
+
+fn markers_to_gaps(output: &str) -> Text {
+    let mut text = Text::default();
+    for (index, section) in output.split(UNKNOWN_MARKER).enumerate() {
+        if index > 0 {
+            text.push_gap(Gap::Unknown);
+        }
+        for (index, literal) in section.split(SECRET_MARKER).enumerate() {
+            if index > 0 {
+                text.push_gap(Gap::Secret);
+            }
+            text.push_str(literal);
+        }
+    }
+    text
 }

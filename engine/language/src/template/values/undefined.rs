@@ -3,10 +3,9 @@
 use super::call_arguments::{Call, is_undefined};
 use super::errors::{self, FailedLookup};
 use super::taint;
-use crate::vault::REDACTED;
+use crate::template::syntax::rewrite::{SECRET_MARKER, UNKNOWN_MARKER};
 use minijinja::value::{Enumerator, Object, ObjectRepr};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
-use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::fmt;
 use std::sync::Arc;
 
@@ -139,7 +138,7 @@ impl Object for Placeholder {
         Ok(JinjaValue::from_dyn_object(self.clone()))
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.secret { REDACTED } else { UNKNOWN_PLACEHOLDER })
+        f.write_str(if self.secret { SECRET_MARKER } else { UNKNOWN_MARKER })
     }
 }
 

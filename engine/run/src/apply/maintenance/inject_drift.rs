@@ -11,27 +11,31 @@ use protocol::value::{Map, Value};
 use protocol::wire::{Mode, Operation, Permission, Request};
 use remote::unstable::run_request;
 
-/// The deliberate changes made to one host.
+/// The deliberate changes to the resources of one recorded task.
 #[derive(Debug, Clone)]
-pub struct InjectedDrift {
+pub struct TaskInjection {
     /// The host.
     pub host: String,
+    /// The task's `file:line`.
+    pub place: String,
     /// The changes.
     pub changes: Vec<Change>,
-    /// The resources that could not be changed, each with the reason.
-    pub troubles: Vec<String>,
+    /// Why a resource could not be changed.
+    pub failure: Option<String>,
 }
 
 impl Run {
     /// Modifies, stops or removes a project's managed resources on hosts, limited to what its own
     /// tasks can repair.
-    pub fn inject_drift<'a>(&'a self, hosts: &'a [String]) -> BoxFuture<'a, Vec<InjectedDrift>> {
+    #[doc(hidden)]
+    pub fn inject_task_drift<'a>(
+        &'a self,
+        hosts: &'a [String],
+    ) -> BoxFuture<'a, Vec<TaskInjection>> {
         Box::pin(async move {
             let ledgers = self.read_ledgers(hosts).await;
             let mut results = Vec::new();
             for (host, host_ledgers) in ledgers {
-                let mut injected =
-                    InjectedDrift { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
                 for UserLedger { content: stored, login: (connection, user), .. } in
                     host_ledgers.into_iter().flat_map(|ledgers| ledgers.users)
                 {
@@ -60,23 +64,24 @@ impl Run {
                                 Permission::Any,
                             )
                         };
-                        match run_request(&self.remotes, &connection, user.as_ref(), request).await
-                        {
+                        let completion =
+                            run_request(&self.remotes, &connection, user.as_ref(), request).await;
+                        let (changes, failure) = match completion {
                             Ok(completion) => {
                                 let result = result_from_response(completion.response, None);
-                                injected.changes.extend(result.changes);
-                                let failure_message =
+                                let reason =
                                     result.message.filter(|_| result.status == Status::Failed);
-                                injected.troubles.extend(
-                                    failure_message
-                                        .map(|reason| format!("{}: {reason}", task.name)),
-                                );
+                                (
+                                    result.changes,
+                                    reason.map(|reason| format!("{}: {reason}", task.name)),
+                                )
                             }
-                            Err(error) => injected.troubles.push(error.summary.clone()),
-                        }
+                            Err(error) => (Vec::new(), Some(error.summary.clone())),
+                        };
+                        let (host, place) = (host.clone(), task.place.clone());
+                        results.push(TaskInjection { host, place, changes, failure });
                     }
                 }
-                results.push(injected);
             }
             results
         })

@@ -123,7 +123,7 @@ pub(crate) async fn record_planned_changes(
 fn may_create_files(change: &Change) -> bool {
     change.action == Action::Run
         || change.starts_service()
-        || matches!(change.kind.as_str(), "package" | "archive")
+        || matches!(Kind::of(&change.kind), Kind::Package | Kind::Archive)
 }
 
 /// Returns the hash of a file's planned content if the controller already has that content, which

@@ -144,15 +144,15 @@ impl Reviewer<'_> {
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
         let key = self.run.options.fingerprinter.as_ref().map_or("", |sealer| sealer.key());
+        // An async job cannot ask the controller about the changes that an excerpt leaves out.
+        let subject = loop_subject.filter(|_| request.module != ASYNC_WRAPPER_MODULE);
         // The agent cannot compare arguments, so it must ask about a command whose arguments differ.
         let permit = if self.runs_command && self.call_status() == CallStatus::Differs {
             TaskPermit::default()
         } else {
-            review.permit().excerpt(loop_subject)
+            review.permit().excerpt(subject)
         };
         request.permission = Permission::Reviewed { key: key.to_owned(), permit };
-        request.reviewed_packages =
-            (request.module == ASYNC_WRAPPER_MODULE).then(|| review.packages());
     }
 
     /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that

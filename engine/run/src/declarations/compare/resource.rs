@@ -280,10 +280,13 @@ impl DeclarationGroup {
             return Certainty::Unknown(unknown_reason.clone());
         }
         let Some(old) = old else { return Certainty::Known };
+        let is_wholly_unknown =
+            |value: &Attribute| value.is_unknown && &*value.display_value == UNKNOWN_PLACEHOLDER;
         let is_hidden = |new: &Attribute, old: &Attribute| {
             (new.is_unknown || old.is_unknown)
                 && (new.display_value == old.display_value
-                    || [&*new.display_value, &*old.display_value].contains(&UNKNOWN_PLACEHOLDER))
+                    || is_wholly_unknown(new)
+                    || is_wholly_unknown(old))
         };
         let has_hidden_change = self.attributes().any(|new| {
             old.attribute(&new.name)

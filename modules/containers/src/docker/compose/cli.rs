@@ -4,6 +4,7 @@ use super::project::Project;
 use super::{Args, Build, Pull, Recreate, State, last_line};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -127,7 +128,9 @@ impl<'a> Compose<'a> {
     ) -> Result<(), ModuleError> {
         let is_recreated =
             change.fields.iter().any(|field| field.after.as_str() == Some("recreated"));
-        if change.kind != "container" || change.action != Action::Create && !is_recreated {
+        if Kind::of(&change.kind) != Kind::Container
+            || change.action != Action::Create && !is_recreated
+        {
             return Ok(());
         }
         let Some(service) = service_of(&change.name, model) else { return Ok(()) };

@@ -1,6 +1,7 @@
 //! Turns Compose's progress messages into changes.
 
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::value::Value;
 
 /// The kinds of resources in progress messages.
@@ -79,7 +80,9 @@ pub(super) fn changes(events: &[Event], is_dry_run: bool) -> Vec<Change> {
     resources.dedup();
     // In a dry run, the containers that it pretends to remove keep their networks in use.
     let plans_container_removal = is_dry_run
-        && events.iter().any(|event| event.kind == "container" && event.status == "Removed");
+        && events
+            .iter()
+            .any(|event| Kind::of(&event.kind) == Kind::Container && event.status == "Removed");
     let mut changes = Vec::new();
     for (kind, name) in resources {
         let has_status = |status: &str| {
@@ -93,7 +96,7 @@ pub(super) fn changes(events: &[Event], is_dry_run: bool) -> Vec<Change> {
         let update =
             |before: &str, after: &str| change(Action::Update, before.into(), after.into());
         let is_removed = has_status("Removed")
-            || kind == "network" && plans_container_removal && has_status("Removing");
+            || Kind::of(kind) == Kind::Network && plans_container_removal && has_status("Removing");
         if is_removed {
             changes.push(change(Action::Delete, "present".into(), Value::Null));
         }

@@ -8,6 +8,7 @@ use crate::large_content::LargeContent;
 use crate::overlay::assumptions::{Assumption, AssumptionLog};
 use crate::overlay::{AssumedAttributes, Node, NodeKind, OverlayEntry};
 use protocol::change::{Action, Change, PartialContent};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::collections::HashMap;
@@ -370,13 +371,13 @@ impl Host {
     /// source of the unknown values.
     pub fn mark_partial_fields(&mut self, changes: &mut [Change], cause: &str) {
         for change in changes {
-            let (kind, name) = (change.kind.clone(), change.name.clone());
+            let (kind, name) = (Kind::of(&change.kind), change.name.clone());
             for field in &mut change.fields {
                 let resolved = self
                     .files()
                     .resolve_symlinks(Path::new(&name))
                     .ok()
-                    .filter(|_| kind == "file" && field.name == "content");
+                    .filter(|_| kind == Kind::File && field.name == "content");
                 let text = resolved.as_ref().and_then(|resolved| self.planned_text(resolved));
                 let has_placeholder = |text: &str| text.contains(UNKNOWN_PLACEHOLDER);
                 if !field.after.as_str().is_some_and(has_placeholder)

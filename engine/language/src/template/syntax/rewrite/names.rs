@@ -87,6 +87,11 @@ pub(crate) const END_CONDITION: &str = "__engine__end_condition";
 pub(crate) const LAST_KNOWN: &str = "__engine__last_known";
 /// The placeholder for an unknown value.
 pub(crate) const UNKNOWN: &str = "__engine__unknown";
+/// What a partial render prints for an unknown value. It differs from the text that plans show,
+/// which a template or a variable may contain literally.
+pub(crate) const UNKNOWN_MARKER: &str = "(__engine__unknown)";
+/// What a partial render prints for a secret.
+pub(crate) const SECRET_MARKER: &str = "(__engine__secret)";
 /// Ends a macro definition, whose captured variables may be unknown.
 pub(crate) const END_MACRO_DEFINITION: &str = "__engine__end_macro_definition";
 /// Aborts partial rendering, because a possible side effect cannot be marked unknown.

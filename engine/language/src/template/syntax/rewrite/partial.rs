@@ -7,6 +7,7 @@
 //! loop is wrapped in a similar condition. Variables set in a skipped part are unknown from then
 //! on. A macro still runs if some of its arguments or captured variables are unknown.
 
+use super::names::UNKNOWN_MARKER;
 use super::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, Block, CHECK_PLACEHOLDERS, END_ASSIGNMENT,
     END_CONDITION, END_MACRO_DEFINITION, END_OUTPUT, Edit, LAST_KNOWN, Rewriter, UNKNOWN, end,
@@ -15,7 +16,6 @@ use super::{
 use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{CallArg, Expr, ForLoop, IfCond, Stmt};
-use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::collections::BTreeSet;
 
 /// Methods that mutate their receiver.
@@ -366,7 +366,7 @@ impl<'s> Rewriter<'s> {
         let is_on_own_line =
             before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n')
                 && after.starts_with('\n');
-        let mut text = UNKNOWN_PLACEHOLDER.to_owned();
+        let mut text = UNKNOWN_MARKER.to_owned();
         if is_on_own_line {
             text.push('\n');
         }

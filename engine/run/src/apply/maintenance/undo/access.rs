@@ -28,14 +28,14 @@ const ACCESS_POLICY_PATHS: [&str; 14] = [
 pub(super) fn may_grant_access(change: &Change) -> bool {
     let path_contains_any = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
     let is_removal = change.action == Action::Delete;
-    match change.kind.as_str() {
-        "file" | "link" if path_contains_any(&GRANT_LIST_PATHS) => {
+    match Kind::of(&change.kind) {
+        Kind::File | Kind::Link if path_contains_any(&GRANT_LIST_PATHS) => {
             !is_removal && may_add_lines(change)
         }
-        "file" | "link" => path_contains_any(&ACCESS_POLICY_PATHS),
-        "user" => !is_removal && change.fields.iter().any(|field| field.name != "comment"),
-        "port" | "firewalld" => !is_removal,
-        "firewall" | "chain" => true,
+        Kind::File | Kind::Link => path_contains_any(&ACCESS_POLICY_PATHS),
+        Kind::User => !is_removal && change.fields.iter().any(|field| field.name != "comment"),
+        Kind::Port | Kind::Firewalld => !is_removal,
+        Kind::Ufw | Kind::IptablesChain => true,
         _ => false,
     }
 }

@@ -11,8 +11,8 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned::PathLookup;
 use language::files::{file_read_error, planned};
 use language::template::Scope;
-use language::vault::REDACTED;
 use protocol::arguments::{ArgumentError, FromValue};
+use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
 use std::io::Read;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -140,10 +140,9 @@ pub(crate) fn prepare(
             .iter()
             .find(|(argument_name, _)| argument_name == "content")
             .filter(|_| name == "copy" && !scope.hidden);
-        display.redacted =
-            if_redacted(node.and_then(|(_, node)| {
-                ctx.run.templates.render_partial(node, &scope.template_scope())
-            }));
+        display.redacted = if_redacted(node.and_then(|(_, node)| {
+            ctx.run.templates.render_with_gaps(node, &scope.template_scope())
+        }));
     }
     Ok(ModuleCall::Ready { module: name.to_string(), args, display })
 }
@@ -185,8 +184,8 @@ fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> 
 }
 
 /// Returns the redacted rendering of content, unless nothing in it is redacted.
-fn if_redacted(text: Option<String>) -> Option<String> {
-    text.filter(|text| text.contains(REDACTED))
+fn if_redacted(text: Option<Text>) -> Option<String> {
+    text.filter(|text| text.has(Gap::Secret)).as_ref().map(Text::to_string)
 }
 
 /// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.
@@ -385,11 +384,11 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
     let mut display = ContentDisplay::default();
     if let Some(cause) = rendered.first_unknown() {
         let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(cause.to_string())) };
-        if text.contains(REDACTED) {
+        if text.has(Gap::Secret) {
             mark_content_secret("copy", &mut args);
         }
         display.placeholder_cause = Some(cause.into());
-        rendered = text.into();
+        rendered = text.to_string().into();
     } else if rendered.has_secret() {
         display.redacted = if_redacted(partial_text);
     }
@@ -484,7 +483,7 @@ pub(crate) fn render_template_file(
     source: &str,
     path: &Path,
     args: &mut Map,
-) -> Result<(Value, Option<String>)> {
+) -> Result<(Value, Option<Text>)> {
     let text = ctx.run.templates.vault().read_source(path)?;
     let scope = template_scope(ctx, scope, source, path, args)?;
     let options = take_template_options(ctx, args)?;
@@ -500,7 +499,7 @@ pub(crate) fn render_template_file(
         && !scope.hidden
         && !text.is_secret();
     let partial_text = if may_render_partially {
-        ctx.run.templates.render_file_partial(&text, &options, &scope.template_scope())
+        ctx.run.templates.render_file_with_gaps(&text, &options, &scope.template_scope())
     } else {
         None
     };

@@ -7,6 +7,7 @@ use language::confinement::IdentityBuilder;
 use language::unstable::url_passwords;
 use language::vault::REDACTED;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
+use protocol::model::text::Gap;
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
@@ -149,11 +150,11 @@ fn render_partially(
     let action = &ctx.task.action;
     let named_node = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
     let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named_node)?;
-    let text = ctx.run.templates.render_partial(node, &scope.template_scope())?;
+    let text = ctx.run.templates.render_with_gaps(node, &scope.template_scope())?;
     // A password argument is secret by its name, even if it is rendered from public values.
-    let is_safe_to_show = !value.has_secret() || text.contains(REDACTED);
+    let is_safe_to_show = !value.has_secret() || text.has(Gap::Secret);
     let is_scalar = value.as_list().is_none() && value.as_map().is_none();
-    (is_safe_to_show && is_scalar).then(|| text.into())
+    (is_safe_to_show && is_scalar).then(|| text.to_string().into())
 }
 
 /// Normalizes booleans, file modes, string lists and key order, so that equivalent values are

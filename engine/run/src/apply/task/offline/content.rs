@@ -11,7 +11,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::{file_read_error, inputs};
 use language::locks::lock;
 use language::template::Scope;
-use language::vault::REDACTED;
+use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -117,8 +117,8 @@ pub(super) fn template_content(
     let name = args.get("src").map(|name| name.reveal().to_string()).unwrap_or_default();
     match render_template_file(ctx, scope, &name, path, args) {
         Ok((value, partial)) => {
-            let is_safe = |text: &String| !value.has_secret() || text.contains(REDACTED);
-            let display_text = partial.filter(is_safe).map(Into::into);
+            let is_safe = |text: &Text| !value.has_secret() || text.has(Gap::Secret);
+            let display_text = partial.filter(is_safe).map(|text| text.to_string().into());
             RenderedArgument { name: "content".into(), value, display_text }
         }
         Err(problem) => {

@@ -41,7 +41,8 @@ pub(crate) fn begin_task(ctx: &TaskContext<'_>, step: &Step, reach: Reachability
     // The start of a play is after its implicit tasks, so that it has the facts.
     if !ctx.task.own {
         start_play(ctx.run, inspector, &ctx.batch.instance, ctx.host);
-        if inspector.selects_task(ctx.task, &ctx.task_info.name) {
+        let role = step.context.role.as_ref().map(|role| role.name.as_str());
+        if inspector.selects_task(ctx.task, &ctx.task_info.name, role) {
             inspect_task(ctx, inspector, step, reach);
         }
     }

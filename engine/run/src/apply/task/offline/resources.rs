@@ -298,7 +298,9 @@ impl DeclarationBuilder<'_> {
     fn attach_script(&mut self, line: &mut RenderedArgument) {
         let text = line.text();
         let word = text.split_whitespace().next().unwrap_or_default();
-        let source = if text.find(UNKNOWN_PLACEHOLDER).is_some_and(|at| at < word.len()) {
+        let is_name_unknown = line.value.first_unknown().is_some()
+            && text.find(UNKNOWN_PLACEHOLDER).is_some_and(|at| at < word.len());
+        let source = if is_name_unknown {
             line.value.clone()
         } else {
             word.trim_matches(['"', '\'']).into()

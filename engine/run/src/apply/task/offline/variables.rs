@@ -15,7 +15,7 @@ use language::template::{Binding, Scope};
 use language::yaml::Node;
 use plan::event::{Changed, Status};
 use playbook::short_name;
-use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -196,11 +196,10 @@ fn candidate_directories(
     kind: &str,
     name_node: Option<&Node>,
 ) -> Vec<PathBuf> {
-    let partial_name =
-        name_node.and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
-    let known_prefix = partial_name
-        .as_deref()
-        .and_then(|name| name.split(UNKNOWN_PLACEHOLDER).next()?.rsplit_once('/'));
+    let partial_name = name_node
+        .and_then(|node| ctx.run.templates.render_with_gaps(node, &scope.template_scope()));
+    let known_prefix =
+        partial_name.as_ref().and_then(|name| name.literal_prefix().rsplit_once('/'));
     let search_path = scope.search_path(kind).into_iter();
     let directories: BTreeSet<PathBuf> = match known_prefix {
         Some((directory, _)) => search_path.map(|base| base.join(directory)).collect(),

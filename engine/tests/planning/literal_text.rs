@@ -1,0 +1,36 @@
+//! A user's text that looks like our own output changes no decision.
+
+use crate::support::launcher;
+use crate::support::project::Project;
+
+#[test]
+fn an_owner_that_looks_like_a_gap_is_a_missing_user() {
+    let project =
+        Project::with_tasks("\n  - copy: {dest: note, content: x, owner: (known after apply)}");
+    let output = project.run(3, "plan");
+    assert!(output.contains("failed to look up user (known after apply)"), "{output}");
+}
+
+#[test]
+fn a_template_that_mentions_redaction_is_not_secret() {
+    let project = Project::with_tasks(
+        "\n  - {command: echo 80, register: port}\n  - template: {src: conf.j2, dest: conf}",
+    );
+    project.write("conf.j2", "# Logs show (sensitive)\nport={{ port.stdout }}\n");
+    project.write("conf", "port=22\n");
+    let output = project.run(2, "plan");
+    assert!(output.contains("port=22") && output.contains("port=(known after apply)"), "{output}");
+}
+
+#[test]
+fn a_colon_in_a_task_name_does_not_make_a_role() {
+    let task =
+        "{name: 'web : my note', command: 'false', retries: 1, delay: 0, ignore_errors: true}";
+    let project = Project::with_tasks(&format!("\n  - {task}\n  - import_role: {{name: shop}}"));
+    project.write("roles/shop/tasks/main.yaml", format!("- {task}"));
+    let program = launcher::engine_as(&project.path("ansible-playbook"));
+    let mut command =
+        launcher::isolate(program, project.path(""), project.path(""), project.path(".state"));
+    let output = launcher::run(command.arg("site.yaml"), 0);
+    assert_eq!(output.matches("RETRYING: [localhost]: web : my note (1 ").count(), 2, "{output}");
+}
