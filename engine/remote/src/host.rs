@@ -13,7 +13,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
 use protocol::messages::{self, AppliedPlanRecord, PackageFiles, RunIdentity, UndeclaredResources};
-use protocol::wire::{Completion, LedgerQuery, Operation, Request, ToAgent};
+use protocol::wire::{Completion, LedgerQuery, Mode, Operation, Request, ToAgent};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
@@ -99,7 +99,8 @@ impl Host {
         {
             shared.logins.record(&agent, &self.connection, user);
         }
-        let receiver = if request.is_live() {
+        // A task that runs during a plan needs the overlay too, to tell whether its result is stale.
+        let receiver = if request.mode == Mode::Apply {
             agent.send_request(request).await?
         } else {
             self.send_plan_request(&agent, request).await?
@@ -690,7 +691,7 @@ pub(crate) fn current_user_name() -> Option<String> {
 mod tests {
     use super::*;
     use protocol::value::{Map, Value};
-    use protocol::wire::{Encoded, Mode, Permission};
+    use protocol::wire::{Encoded, Permission};
 
     #[test]
     fn agents_stop_before_their_account_is_removed() {

@@ -259,6 +259,9 @@ impl Plan {
                 .map_or(Ok(()), |path| saved.write_annotated(path, &extras, &annotations))?;
             Ok((saved.plan, annotations.is_rejected()))
         })?;
+        if !session.observes() && run.progress.has_observable_command() && has_unknowns(&plan) {
+            eprint(OBSERVE_HINT);
+        }
         if let Some(path) = &self.out {
             eprint(&saved_message(path, &plan, is_rejected));
         }
@@ -269,6 +272,20 @@ impl Plan {
             code => code,
         })
     }
+}
+
+const OBSERVE_HINT: &str = "hint: this plan did not run the commands with `changed_when: false`. To \
+    use their results, add `--observe`, which runs them in a read-only sandbox.\n";
+
+/// Returns true if a task or a value in the plan is known only after apply.
+fn has_unknowns(plan: &plan::Plan) -> bool {
+    let rows = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
+    let mut fields = rows.flat_map(|row| &row.changes).flat_map(|change| &change.fields);
+    plan.totals().unknown > 0
+        || fields.any(|field| {
+            field.partial.is_some()
+                || field.after.to_string().contains(protocol::value::UNKNOWN_PLACEHOLDER)
+        })
 }
 
 /// Describes what applying the newly saved plan would do.

@@ -320,18 +320,11 @@ fn start(
     terminal: Option<&OwnedFd>,
     files: Option<StdioFiles>,
 ) -> Result<Child, ModuleError> {
-    let Some((program, arguments)) = command.argv.split_first() else {
-        return Err(ModuleError::failed("there is no program to run: the command is empty"));
-    };
-    let mut process = std::process::Command::new(program_path(command, context, program));
-    process.arg0(program);
+    let mut process = process_for(command, context)?;
+    let program = command.argv.first().map_or("", String::as_str);
     let duplicate_fd = |fd: &OwnedFd| {
         fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))
     };
-    // Restore the original bytes of file names that are not valid UTF-8.
-    process.args(
-        arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::to_raw_bytes(word))),
-    );
     let is_uninterruptible = files.is_some();
     if let Some(terminal) = terminal {
         process
@@ -344,10 +337,6 @@ fn start(
         process.stdout(Stdio::piped()).stderr(Stdio::piped());
         // The agent's stdin carries the controller protocol, so a program must never inherit it.
         process.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
-    }
-    set_environment(&mut process, command, context);
-    if let Some(cwd) = &command.cwd {
-        process.current_dir(cwd);
     }
     detach_session(&mut process, terminal.map(duplicate_fd).transpose()?, !is_uninterruptible);
     let children = context.children;
@@ -375,6 +364,27 @@ fn start(
     let group = i32::try_from(child.id()).ok().and_then(rustix::process::Pid::from_raw);
     *running = group.map(|process_group| RunningProgram { process_group, is_uninterruptible });
     Ok(child)
+}
+
+/// Returns a process with the command's program, arguments, environment and working directory.
+pub(crate) fn process_for(
+    command: &Command,
+    context: &CommandContext<'_>,
+) -> Result<std::process::Command, ModuleError> {
+    let Some((program, arguments)) = command.argv.split_first() else {
+        return Err(ModuleError::failed("there is no program to run: the command is empty"));
+    };
+    let mut process = std::process::Command::new(program_path(command, context, program));
+    process.arg0(program);
+    // Restore the original bytes of file names that are not valid UTF-8.
+    process.args(
+        arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::to_raw_bytes(word))),
+    );
+    set_environment(&mut process, command, context);
+    if let Some(cwd) = &command.cwd {
+        process.current_dir(cwd);
+    }
+    Ok(process)
 }
 
 /// Adds the task's and the command's variables to the environment that a program inherits.

@@ -189,6 +189,7 @@ struct TaskState {
     observes: bool,
     /// True if placeholders replace some values in the arguments.
     has_gaps: bool,
+    observation: processes::observe::ObservationState,
     warnings: Vec<String>,
     /// Maps resolved symlink targets to the paths that the module requested.
     requested_paths: HashMap<PathBuf, PathBuf>,

@@ -2,6 +2,7 @@
 
 pub mod assumptions;
 pub mod creators;
+pub(crate) mod influence;
 mod package_archive;
 mod package_lists;
 mod package_names;
@@ -52,6 +53,8 @@ pub struct Overlay {
     /// Planned actions whose effects are not fully known, in order. A missing object is unknown if
     /// one of them may create it.
     pub(crate) possible_creators: Vec<PossibleCreator>,
+    /// The planned actions that may alter what a later command reads.
+    pub(crate) pending: influence::PendingActions,
     /// If true, lookups also allow for files that services create when they start.
     #[serde(skip)]
     pub(crate) includes_service_files: bool,
@@ -186,6 +189,7 @@ impl Overlay {
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
     /// are the overlay and the changes if it runs; `description` names it in messages.
     pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], description: &str) {
+        self.pending.merge(after.pending);
         for creator in after.possible_creators.into_iter().skip(self.possible_creators.len()) {
             self.possible_creators
                 .push(PossibleCreator { description: description.to_owned(), ..creator });

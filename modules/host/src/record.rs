@@ -294,6 +294,9 @@ impl Host {
         if let Some(resource) = Resource::of(&change) {
             self.add_managed_resource(resource);
         }
+        if !self.live {
+            self.overlay.pending.add_change(&change);
+        }
         if !self.live && change.starts_service() {
             self.overlay.add_possible_creator(
                 format!("the {} {}", change.kind, change.name),

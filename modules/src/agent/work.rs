@@ -379,6 +379,9 @@ fn execute_request(
     host.unseen = is_result_unused;
     host.is_awaited = !is_before_any_change;
     host.set_observes(observes);
+    host.set_observes_command(
+        observes && mode == Mode::Plan { is_declared_read_only: true } && unknown_source.is_none(),
+    );
     host.declarer = task_id;
     host.reviewed = reviewed_packages;
     host.beginning = if live { records.start_entry.take() } else { None };
@@ -510,7 +513,7 @@ fn execute_request(
     }
     let only_runs = response.changes.iter().all(|change| change.action == Action::Run);
     if let Some(overlay_before) = overlay_before.filter(|_| only_runs) {
-        *host.overlay() = overlay_before;
+        host.restore_overlay_after_read_only_task(overlay_before);
     } else if !live
         && (host.has_changes()
             || !response.changes.is_empty()

@@ -126,20 +126,4 @@ impl Overlay {
             .or_else(explicit_creator)
             .or_else(|| self.plausible_creator_since(first_index, &entry))
     }
-
-    /// Returns true if an earlier planned command, whose effects are unknown, runs the same program
-    /// as `line`.
-    pub(crate) fn ran_same_program(&self, line: &str) -> bool {
-        fn program(line: &str) -> Option<&str> {
-            candidate_names(line)
-                .map(|word| word.rsplit('/').next().unwrap_or(word))
-                .find(|word| !["sh", "bash", "sudo", "set", "pipefail"].contains(word))
-        }
-        let unknown_effects = self.possible_creators.iter().filter(|creator| {
-            matches!(creator.effects, PossibleEffects::Anything | PossibleEffects::Other)
-        });
-        unknown_effects
-            .filter_map(|creator| creator.command.as_deref())
-            .any(|earlier| program(earlier) == program(line))
-    }
 }

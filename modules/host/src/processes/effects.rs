@@ -4,7 +4,10 @@
 
 mod containers;
 mod line;
+mod sed;
 
+use formats::command_line::candidate_names;
+use formats::program_path::program_name;
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -82,9 +85,13 @@ enum ReadOnlyWhen {
     SubcommandWithout(&'static str, &'static str),
     /// If it has none of the options, and its script contains none of these strings.
     ScriptWithout(&'static str, &'static [&'static str]),
+    /// If this function of its arguments returns true.
+    Checked(fn(&[&str]) -> bool),
 }
 
-use ReadOnlyWhen::{Always, ScriptWithout, SubcommandWithout, WithSubcommand, WithoutOptions};
+use ReadOnlyWhen::{
+    Always, Checked, ScriptWithout, SubcommandWithout, WithSubcommand, WithoutOptions,
+};
 
 /// Programs and the conditions under which they are read-only.
 const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
@@ -182,7 +189,12 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
         WithoutOptions("-delete, -exec, -execdir, -ok, -okdir, -fprint, -fprint0, -fprintf, -fls"),
     ),
     ("sort", WithoutOptions("-o, --output")),
-    ("sed", ScriptWithout("-i, -f, --in-place, --file", &["w ", "W ", "e ", "/e"])),
+    (
+        "sed",
+        Checked(|args| !has_any_option(args, "-i, --in-place") && !sed::has_side_effects(args)),
+    ),
+    ("hostname", Checked(|args| args.iter().all(|word| list_contains(HOSTNAME_QUERIES, word)))),
+    ("date", Checked(|args| args.iter().all(|word| word.starts_with('+') || *word == "-u"))),
     (
         "awk, gawk, mawk",
         ScriptWithout("-i, -f, --include, --file", &[">", "|", "system", "getline"]),
@@ -196,6 +208,8 @@ const READ_ONLY_PROGRAMS: &[(&str, ReadOnlyWhen)] = &[
         ),
     ),
 ];
+
+const HOSTNAME_QUERIES: &str = "-d, -f, -i, -s, -I, --domain, --fqdn, --long, --short";
 
 /// Returns true if `name` is an entry of the comma-separated `list`.
 fn list_contains(list: &str, name: &str) -> bool {
@@ -292,13 +306,7 @@ pub fn predict_for_command(argv: &[String], working_dir: &Path) -> CommandEffect
         }
         _ if CREATES_NOTHING.contains(&name) => CommandEffects::default(),
         // A sed script can write or run anything, and other git subcommands may run hooks.
-        "sed"
-            if args
-                .iter()
-                .any(|word| ["w ", "W ", "e ", "/e"].iter().any(|text| word.contains(text))) =>
-        {
-            CommandEffects::anything()
-        }
+        "sed" if sed::has_side_effects(args) => CommandEffects::anything(),
         "git" if !matches!(args, ["clone" | "init" | "fetch", ..]) => CommandEffects::anything(),
         _ if WRITES_NAMED_PATHS.contains(&name) => {
             let mut effects = CommandEffects::default();
@@ -331,6 +339,23 @@ pub fn predict_for_command(argv: &[String], working_dir: &Path) -> CommandEffect
     }
 }
 
+/// Returns true unless the command `argv` is known to change nothing.
+pub(crate) fn may_modify(argv: &[String], working_dir: &Path) -> bool {
+    let only_waits = |name: &str| matches!(name, "sleep" | "wait");
+    let modifies = |name: &str| CREATES_NOTHING.contains(&name) && !only_waits(name);
+    !predict_for_command(argv, working_dir).creates_nothing()
+        || argv.iter().flat_map(|word| candidate_names(word)).map(program_name).any(modifies)
+}
+
+/// Returns the simple commands that `argv` runs, if all are read-only and have literal arguments.
+pub(crate) fn read_only_commands(argv: &[String]) -> Option<Vec<Vec<String>>> {
+    let commands = match shell_script_of(argv) {
+        Some(line) => line::literal_commands(line)?,
+        None => vec![argv.to_vec()],
+    };
+    commands.iter().all(|command| is_read_only(command)).then_some(commands)
+}
+
 /// Returns the script of a shell invocation such as `bash -c LINE` or `bash -lc LINE`.
 fn shell_script_of(argv: &[String]) -> Option<&str> {
     let [program, option, line, ..] = argv else { return None };
@@ -357,6 +382,7 @@ fn is_read_only(argv: &[String]) -> bool {
     };
     match condition {
         Always => true,
+        Checked(is_harmless) => is_harmless(args),
         WithSubcommand(subcommands) => starts_with_subcommand(args, subcommands),
         WithoutOptions(options) => !has_any_option(args, options),
         SubcommandWithout(subcommands, options) => {
@@ -446,6 +472,10 @@ mod tests {
             "curl -fsS http://localhost:80/",
             "bash -c 'id -u app'",
             "rm -rf /x",
+            "sed -n 1p /etc/hostname",
+            "sed -n -e '/^export /p' -e 's/a new e/w /g' /etc/profile",
+            "hostname -f",
+            "date +%F",
         ] {
             assert!(left(line).creates_nothing(), "{line}: {:?}", left(line));
         }
@@ -483,6 +513,12 @@ mod tests {
             "docker run --privileged x ps",
             "find / -name x -delete",
             "sed 'w f' g",
+            "sed -n 1wf g",
+            "sed 's|a|b|ge' g",
+            "sed -ne p --expression=e g",
+            "sed -f script g",
+            "hostname web",
+            "date -s 12:00",
             "awk '{print > \"f\"}' g",
             "cp a $HOME/b",
             "sudo loom init",

@@ -97,7 +97,7 @@ impl Host {
 
     /// Runs the script with the content hash `blob`: writes it to a private directory, runs it with
     /// `arguments` (through `interpreter`, if given), and removes it. The change is recorded as
-    /// `script NAME`. Like `run_and_record`, returns `None` in a plan.
+    /// `script NAME`. Returns `None` in a plan that cannot observe the script.
     pub fn execute_script(
         &mut self,
         name: &str,
@@ -115,23 +115,35 @@ impl Host {
             self.require_startable(&Command { cwd: cwd.clone(), ..Command::new([program]) })?;
         }
         self.record_change(Change::new(Action::Run, "command", format!("script {command_line}")));
-        if !self.is_live() {
-            self.overlay().add_possible_creator(
-                format!("the script `{command_line}`"),
-                PossibleEffects::Anything,
-            );
-            return Ok(None);
-        }
-        let content = self.fetch_content(blob)?;
-        let directory = PrivateDirectory::for_programs()?;
-        let file = directory.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
-        write_private_executable(&file, &content)?;
-        let argv = interpreter
-            .iter()
-            .cloned()
-            .chain([file.to_string_lossy().into_owned()])
-            .chain(arguments.iter().cloned());
-        self.run_mutating(&Command { cwd, ..Command::new(argv) })
+        let output = if self.is_live() || self.observes_command() {
+            let content = self.fetch_content(blob)?;
+            let directory = PrivateDirectory::for_programs()?;
+            let file =
+                directory.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
+            write_private_executable(&file, &content)?;
+            let argv = interpreter
+                .iter()
+                .cloned()
+                .chain([file.to_string_lossy().into_owned()])
+                .chain(arguments.iter().cloned());
+            let command = Command { cwd, ..Command::new(argv) };
+            if self.is_live() {
+                return self.run_mutating(&command);
+            }
+            let source = format!("{command_line}\n{}", String::from_utf8_lossy(&content));
+            // The apply runs the script from another directory.
+            let location = directory.path().to_string_lossy();
+            self.observe(&command, &command_line.as_str().into(), &source).filter(|output| {
+                !(output.stdout_text() + &output.stderr_text()).contains(&*location)
+            })
+        } else {
+            None
+        };
+        self.overlay().add_possible_creator(
+            format!("the script `{command_line}`"),
+            PossibleEffects::Anything,
+        );
+        Ok(output)
     }
 
     /// Writes `content` to a temporary file that only this user can read, calls `work` with its

@@ -1,74 +1,90 @@
-//! Estimates what the output of a command line depends on, from its words. A plan that runs a
-//! command uses this to decide whether the apply will get the same output.
+//! Decides whether a command that a plan has run outside the sandbox will print the same in the
+//! apply. Its inputs are known only if its words name them all. Any other command may read anything.
 
+use super::{effects, shell_words};
 use crate::Host;
 use crate::overlay::Overlay;
-use crate::overlay::creators::HostObject;
-use formats::command_line::{candidate_names, is_volatile};
+use crate::overlay::influence::Extent;
+use formats::command_line::is_volatile;
 use formats::program_path::program_name;
 use protocol::outcome::ModuleError;
 use protocol::value::Map;
 use std::path::{Path, PathBuf};
 
-/// Programs that report on the system, with the kinds of planned changes that affect their output.
-const SYSTEM_QUERIES: [(&[&str], &[&str]); 5] = [
+/// Programs whose inputs are known, with the paths that they read besides their arguments.
+const KNOWN_INPUTS: [(&str, &[&str]); 8] = [
     (
-        &[
-            "apk",
-            "apt",
-            "apt-cache",
-            "apt-mark",
-            "dnf",
-            "dpkg",
-            "dpkg-query",
-            "pacman",
-            "rpm",
-            "yum",
-            "zypper",
-        ],
-        &["package", "package lists"],
+        "[ awk basename cat cmp cut diff dirname du echo egrep false fgrep find grep head jq ls md5sum printf \
+         pwd readlink realpath sed sha1sum sha256sum sha512sum sort stat tac tail test tr true wc zcat",
+        &[],
     ),
-    (&["netstat", "pgrep", "pidof", "ps", "service", "ss", "systemctl"], &["package", "unit"]),
+    ("dpkg dpkg-query rpm", &["/etc/dpkg", "/usr/lib/sysimage", "/var/lib/dpkg", "/var/lib/rpm"]),
+    ("apt apt-cache apt-mark", &["/etc/apt", "/var/lib/apt", "/var/lib/dpkg"]),
+    ("groups id whoami", &["/etc/group", "/etc/nsswitch.conf", "/etc/passwd"]),
     (
-        &["/etc/group", "/etc/passwd", "/etc/shadow", "chage", "getent", "groups", "id"],
-        &["user", "group", "package"],
+        "systemctl",
+        &["/etc/init.d", "/etc/systemd", "/lib/systemd", "/run/systemd", "/usr/lib/systemd"],
     ),
-    (&["/proc/mounts", "findmnt", "lsblk", "mount", "mountpoint"], &["mount"]),
-    (&["hostname", "hostnamectl"], &["hostname"]),
+    ("hostname", &["/etc/hosts", "/etc/resolv.conf", "/proc/sys/kernel/hostname"]),
+    ("nproc uname", &["/proc/sys/kernel/hostname"]),
+    ("sysctl", &["/proc/sys"]),
 ];
+
+/// The kernel's limit for the links in one path.
+const MAX_LINKS: usize = 40;
 
 impl Host {
     /// Returns true if the command `line` of a task with these arguments may print different output
     /// after the changes in `plan`.
     pub fn may_output_differ(&self, plan: &Overlay, line: &str, args: &Map) -> bool {
-        let directory = args.get("chdir").map(|directory| self.expand_home(&directory.to_string()));
-        let search_path: Vec<PathBuf> =
-            self.env_var("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
-        let is_planned_program = |name: &str| {
-            let is_missing = || !search_path.iter().any(|directory| directory.join(name).exists());
-            search_path.iter().any(|directory| plan.nodes.contains_key(&directory.join(name)))
-                || plan.package_providing(HostObject::Program(name)).is_some() && is_missing()
+        let is_changed = |path: &PathBuf| {
+            let entries = path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
+            let links = entries.filter(|entry| entry.is_symlink());
+            let mut paths = links.chain([path.clone()]).flat_map(|path| resolution_steps(&path));
+            paths.any(|(path, extent)| plan.may_change(&path, extent))
         };
-        let is_affected = |word: &str| {
-            let name = program_name(word);
-            let queries_changed_state = |(programs, kinds): &(&[&str], &[&str])| {
-                programs.contains(&name)
-                    && kinds.iter().any(|kind| plan.states_of(kind).next().is_some())
-            };
-            let path = if word.starts_with(['/', '~']) {
-                Some(self.expand_home(word))
-            } else {
-                directory.as_ref().map(|d| d.join(word))
-            };
-            SYSTEM_QUERIES.iter().any(queries_changed_state)
-                || path.is_some_and(|path| {
-                    is_affected_path(plan, &path, word != "/" || line.contains("find"))
-                })
-                || !word.contains('/')
-                    && (is_planned_program(word)
-                        || plan.states.keys().any(|(_, planned)| planned == word))
-        };
-        is_volatile(line) || candidate_names(line).any(is_affected) || plan.ran_same_program(line)
+        let may_read_change =
+            || self.command_inputs(line, args).is_none_or(|inputs| inputs.iter().any(is_changed));
+        is_volatile(line)
+            || !plan.influences_nothing() && (plan.may_change_anything() || may_read_change())
+    }
+
+    /// Returns the paths at or below which a command may read, or `None` if they are unknown.
+    fn command_inputs(&self, line: &str, args: &Map) -> Option<Vec<PathBuf>> {
+        let chdir = args.get("chdir").map(|directory| self.expand_home(&directory.to_string()));
+        let directory = self.working_directory(chdir.as_deref());
+        let search_path = self.env_var("PATH").unwrap_or_default();
+        let mut inputs = Vec::new();
+        for command in effects::read_only_commands(&shell_words::split(line).ok()?)? {
+            let (program, words) = command.split_first()?;
+            let name = program_name(program);
+            let (_, implied) = KNOWN_INPUTS
+                .iter()
+                .find(|(names, _)| names.split(' ').any(|known| known == name))?;
+            inputs.extend(implied.iter().map(PathBuf::from));
+            inputs.extend(search_path.split(':').map(|at| directory.join(at).join(program)));
+            let is_recursive = |word: &String| word.starts_with('-') && word.contains(['r', 'R']);
+            let lists_directory = matches!(name, "du" | "find" | "ls")
+                || name.ends_with("grep") && words.iter().any(is_recursive);
+            if lists_directory && !words.last().is_some_and(|word| word.starts_with(['/', '~'])) {
+                inputs.push(directory.clone());
+            }
+            // An option's value may be a path, as in `--file=/a` and `-f/a`.
+            let values = words.iter().filter_map(|word| match word.split_once('=') {
+                Some((_, value)) if word.starts_with('-') => Some(value),
+                _ if word.starts_with('-') => word.find('/').map(|at| &word[at..]),
+                _ => Some(word.as_str()),
+            });
+            for value in values.filter(|value| !value.is_empty()) {
+                let path = self.expand_home(value);
+                let is_pattern = |part: &std::path::Component<'_>| {
+                    part.as_os_str().to_string_lossy().contains(['*', '?', '[', '{'])
+                };
+                let literal: PathBuf = path.components().take_while(|at| !is_pattern(at)).collect();
+                inputs.push(directory.join(literal));
+            }
+        }
+        Some(inputs)
     }
 
     /// Checks that an external program sees the same files below `path` now as it will during the
@@ -77,16 +93,36 @@ impl Host {
     /// # Errors
     /// Returns `ModuleError::Unknown` in a plan whose earlier tasks change something there.
     pub fn require_unaffected_by_plan(&self, path: &Path) -> Result<(), ModuleError> {
-        if !self.live && is_affected_path(&self.overlay, path, true) {
+        if !self.live && is_affected_path(&self.overlay, path) {
             return Err(ModuleError::Unknown(format!("earlier tasks change {}", path.display())));
         }
         Ok(())
     }
 }
 
-/// Returns true if a plan changes a path or may create it. If `recursive` is true, changes below it
-/// count too. A glob is treated as its parent directory.
-fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
+/// Returns the links that an absolute path leads through, followed by the resolved path.
+fn resolution_steps(path: &Path) -> Vec<(PathBuf, Extent)> {
+    let (mut steps, mut resolved) = (Vec::new(), PathBuf::new());
+    let mut remaining: Vec<_> = path.iter().rev().map(ToOwned::to_owned).collect();
+    while let Some(part) = remaining.pop() {
+        if part == ".." {
+            resolved.pop();
+        } else if part != "." {
+            resolved.push(part);
+            if let Some(target) = resolved.read_link().ok().filter(|_| steps.len() < MAX_LINKS) {
+                steps.push((resolved.clone(), Extent::Path));
+                resolved.pop();
+                remaining.extend(target.iter().rev().map(ToOwned::to_owned));
+            }
+        }
+    }
+    steps.push((resolved, Extent::Tree));
+    steps
+}
+
+/// Returns true if a plan changes a path or anything below it, or may create it. A glob is treated
+/// as its parent directory.
+fn is_affected_path(plan: &Overlay, path: &Path) -> bool {
     let path: PathBuf = path
         .components()
         .take_while(|part| !part.as_os_str().to_string_lossy().contains(['*', '?', '[']))
@@ -113,5 +149,6 @@ fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
     };
     plan.unknown_content.contains_key(&path)
         || path.ancestors().any(|ancestor| matches!(plan.nodes.get(ancestor), Some(None)))
-        || recursive && (has_changes_below() || may_be_created())
+        || has_changes_below()
+        || may_be_created()
 }

@@ -8,6 +8,7 @@ pub mod effects;
 pub mod environment;
 pub mod external_program;
 mod inputs;
+pub(crate) mod observe;
 pub mod prompts;
 pub mod python;
 pub(crate) mod run;

@@ -135,14 +135,19 @@ impl Host {
             })
     }
 
+    /// Returns the absolute directory in which a command with this `chdir` runs.
+    pub(crate) fn working_directory(&self, chdir: Option<&Path>) -> PathBuf {
+        let current = std::env::current_dir().unwrap_or_else(|_| self.programs.initial_dir.clone());
+        chdir.map_or(current.clone(), |directory| current.join(directory))
+    }
+
     /// Records in the overlay what a command that the plan does not run may create, so that later
     /// tasks treat that as unknown.
     fn record_possible_effects(&mut self, command: &Command) {
-        let directory = command
-            .cwd
-            .clone()
-            .or_else(|| std::env::current_dir().ok())
-            .unwrap_or_else(|| "/".into());
+        let directory = self.working_directory(command.cwd.as_deref());
+        if crate::processes::effects::may_modify(&command.argv, &directory) {
+            self.overlay.pending.add_command();
+        }
         let effects = crate::processes::effects::predict_for_command(&command.argv, &directory);
         let paths: std::collections::BTreeSet<PathBuf> = effects
             .paths

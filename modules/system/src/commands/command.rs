@@ -86,13 +86,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
-    run_and_report(host, reported_cmd, args.strip_empty_ends, COMMAND_FAILED, |host| {
-        host.run_and_record(&Command {
-            cwd: chdir.clone(),
-            stdin,
-            of_task: true,
-            ..Command::new(argv)
-        })
+    let command = Command { cwd: chdir, stdin, of_task: true, ..Command::new(argv) };
+    run_and_report(host, reported_cmd.clone(), args.strip_empty_ends, COMMAND_FAILED, |host| {
+        host.run_task_command(&command, &reported_cmd)
     })
 }
 
@@ -331,6 +327,12 @@ pub(crate) fn run_and_report(
         Value::str("delta"),
         format_timedelta(end.duration_since(start).unwrap_or_default()).into(),
     );
+    if !host.is_live() {
+        // The command was observed, and the apply runs it at another time.
+        for name in ["start", "end", "delta"] {
+            returns.insert(Value::str(name), Value::unknown(name));
+        }
+    }
     host.redact_output(&mut returns);
     if output.success() {
         returns.insert(Value::str("msg"), "".into());

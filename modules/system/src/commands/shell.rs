@@ -85,6 +85,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
     let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
     run_and_report(host, Value::str(line), args.strip_empty_ends, COMMAND_FAILED, |host| {
-        host.run_and_record(&command)
+        host.run_task_command(&command, &Value::str(line))
     })
 }

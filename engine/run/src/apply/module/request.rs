@@ -141,6 +141,17 @@ pub(crate) async fn send_with_journal_step(
             .changed_when
             .as_ref()
             .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+    // The apply does not run a task with `check_mode: true`, so there is nothing to observe.
+    let is_observable =
+        ctx.run.mode.predicts_apply() && ctx.bool_keyword("check_mode").is_ok_and(|is_set| !is_set);
+    if is_observable
+        && is_declared_read_only
+        && traits.only_runs_program
+        && traits.starts_process
+        && ctx.task.register.is_some()
+    {
+        ctx.run.progress.record_observable_command();
+    }
     let arguments_text = if ctx.run.mode.is_apply() || live || is_declared_read_only {
         None
     } else {
@@ -162,7 +173,7 @@ pub(crate) async fn send_with_journal_step(
             && ctx.run.progress.has_no_possible_effects(),
         // The output of a command that may not run is of no use.
         observes: ctx.run.options.observes
-            && ctx.run.mode.predicts_apply()
+            && is_observable
             && !(conditional_task.is_some() && traits.runs_command),
         conditional_task: conditional_task.clone(),
         environment,

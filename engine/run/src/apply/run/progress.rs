@@ -10,6 +10,7 @@ use protocol::hash_map::{HashMap, IndexMap};
 use protocol::messages::RollbackTimer;
 use protocol::value::Map;
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -94,6 +95,7 @@ pub struct Progress {
     hosts: Mutex<IndexMap<String, HostProgress>>,
     /// Totals across all hosts, kept only for the counts that every task checks.
     total: Mutex<Counts>,
+    has_observable_command: AtomicBool,
 }
 
 impl Progress {
@@ -590,6 +592,17 @@ impl Progress {
     pub fn has_no_possible_effects(&self) -> bool {
         let total = lock(&self.total);
         total.changed + total.unknown == 0
+    }
+
+    /// Records that the plan registers the result of a command that `--observe` can run.
+    pub(crate) fn record_observable_command(&self) {
+        self.has_observable_command.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns true if the plan registers the result of a command that `--observe` can run.
+    #[doc(hidden)]
+    pub fn has_observable_command(&self) -> bool {
+        self.has_observable_command.load(Ordering::Relaxed)
     }
 
     /// The counts of all hosts, in the order in which they appeared.

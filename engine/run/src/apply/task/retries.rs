@@ -91,6 +91,12 @@ impl TaskContext<'_> {
                     && started_at.elapsed() < PLAN_RETRY_TIMEOUT
                     && self.run.progress.has_no_known_changes()
             };
+            if self.is_observed(&outcome) {
+                // The apply repeats the command until something else changes its result.
+                (outcome.status, outcome.message, outcome.problem) = (Status::Ok, None, None);
+                outcome.value = Value::unknown(self.register_name());
+                return Ok(outcome);
+            }
             if !self.run.mode.is_apply() && !may_retry_help() {
                 return Ok(outcome);
             }

@@ -39,7 +39,7 @@ impl TaskContext<'_> {
         // A plan can predict failures of file changes, but not of programs.
         let runs_program = |change: &Change| !Kind::of(&change.kind).is_path();
         let is_uncertain = may_fail(outcome) && !outcome.changes.is_empty()
-            || !outcome.unreported.is_empty()
+            || !outcome.unreported.is_empty() && !self.is_observed(outcome)
             || outcome.changes.iter().any(runs_program);
         let never_fails = self
             .task
@@ -56,6 +56,19 @@ impl TaskContext<'_> {
                 outcome.set_result_entry(name, Value::unknown(name));
             }
         }
+    }
+
+    /// Returns true if `--observe` has found the result of the task's command, or of each item's.
+    pub(super) fn is_observed(&self, outcome: &TaskOutcome) -> bool {
+        let is_known = |result: &Value| match result.get("rc") {
+            Some(code) => code.first_unknown().is_none(),
+            None => result.get("skipped").is_some(),
+        };
+        let items = outcome.value.get("results").and_then(Value::as_list);
+        self.run.options.observes
+            && self.run.mode.predicts_apply()
+            && !outcome.unreported.is_empty()
+            && items.map_or_else(|| is_known(&outcome.value), |items| items.iter().all(is_known))
     }
 
     /// Returns the variables that the task sets if it runs, excluding the registered result.

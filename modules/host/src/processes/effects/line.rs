@@ -51,6 +51,24 @@ pub(super) fn predict_effects(line: &str, working_dir: &Path) -> CommandEffects 
     effects
 }
 
+/// Splits a line into its simple commands. Returns `None` if it expands variables or commands, or
+/// cannot be parsed.
+pub(super) fn literal_commands(line: &str) -> Option<Vec<Vec<String>>> {
+    let is_expansion =
+        |rest: &str| rest.starts_with(|c: char| c.is_alphabetic() || "_({$".contains(c));
+    if line.split('$').skip(1).any(is_expansion) || line.contains("$$") {
+        return None;
+    }
+    let tokens = tokenize(line, Path::new(""), &mut CommandEffects::default())?;
+    let words = |command: &[Token]| -> Vec<String> {
+        let word =
+            |token: &Token| if let Token::Word(word) = token { Some(word.clone()) } else { None };
+        command.iter().filter_map(word).collect()
+    };
+    let commands = tokens.split(|token| matches!(token, Token::Separator)).map(words);
+    Some(commands.filter(|words| words.first().is_some_and(|first| first != "set")).collect())
+}
+
 /// Tokenises a shell line into words, output redirections and command ends, and adds the effects of
 /// `$(…)` to `effects`. Returns `None` for background jobs, subshells, backticks, here-documents
 /// and unclosed quotes.

@@ -1,0 +1,183 @@
+//! Decides whether a plan's earlier changes may alter what a command reads. An action whose effects
+//! are not known to be limited may alter anything.
+
+use super::creators::PossibleEffects;
+use super::{Node, NodeKind, Overlay, path_serialization};
+use protocol::change::{Change, PACKAGE_LISTS};
+use protocol::model::kind::Kind;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// What nearly every program reads as it starts. Services do not change these paths.
+const PROGRAM_PATHS: [&str; 19] = [
+    "/bin",
+    "/dev/null",
+    "/etc/alternatives",
+    "/etc/group",
+    "/etc/ld.so.cache",
+    "/etc/ld.so.preload",
+    "/etc/locale.alias",
+    "/etc/localtime",
+    "/etc/nsswitch.conf",
+    "/etc/passwd",
+    "/etc/selinux",
+    "/lib",
+    "/lib64",
+    "/proc/filesystems",
+    "/proc/self",
+    "/sbin",
+    "/selinux",
+    "/sys/fs/selinux",
+    "/usr",
+];
+
+const PACKAGE_LIST_PATHS: [&str; 8] = [
+    "/var/cache/apk",
+    "/var/cache/apt",
+    "/var/cache/dnf",
+    "/var/cache/libdnf5",
+    "/var/cache/yum",
+    "/var/cache/zypp",
+    "/var/lib/apt",
+    "/var/lib/pacman/sync",
+];
+
+/// How much of a path a command reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Extent {
+    /// The path itself.
+    Path,
+    /// The path and its direct entries.
+    Entries,
+    /// The path and everything below it.
+    Tree,
+}
+
+impl Extent {
+    /// Returns true if reading `path` to this extent includes `other`.
+    fn includes(self, path: &Path, other: &Path) -> bool {
+        match self {
+            Extent::Path => other == path,
+            Extent::Entries => other == path || other.parent() == Some(path),
+            Extent::Tree => other.starts_with(path),
+        }
+    }
+}
+
+/// The planned actions that the overlay's files do not show.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct PendingActions {
+    /// The kinds of resources that change, other than paths.
+    kinds: BTreeSet<String>,
+    /// The paths at or below which commands with `changed_when: false` were found to write.
+    #[serde(with = "path_serialization::set")]
+    pub(crate) undeclared_writes: BTreeSet<PathBuf>,
+}
+
+impl PendingActions {
+    /// Records a planned change. The code that plans a command records its effects instead.
+    pub(crate) fn add_change(&mut self, change: &Change) {
+        let kind = Kind::of(&change.kind);
+        if !kind.is_path() && kind != Kind::Command && !self.kinds.contains(&change.kind) {
+            self.kinds.insert(change.kind.clone());
+        }
+    }
+
+    /// Records a planned command that may change something.
+    pub(crate) fn add_command(&mut self) {
+        self.kinds.insert(Kind::Command.name().to_owned());
+    }
+
+    /// Adds the actions of a task that may or may not run.
+    pub(crate) fn merge(&mut self, other: PendingActions) {
+        self.kinds.extend(other.kinds);
+        self.undeclared_writes.extend(other.undeclared_writes);
+    }
+}
+
+impl Overlay {
+    /// Returns true if no earlier task may change anything that a command can read.
+    pub(crate) fn influences_nothing(&self) -> bool {
+        self.nodes.is_empty()
+            && self.unknown_content.is_empty()
+            && self.possible_creators.is_empty()
+            && self.pending.kinds.is_empty()
+            && self.pending.undeclared_writes.is_empty()
+            && self.states_of(PACKAGE_LISTS).next().is_none()
+    }
+
+    /// Returns true if an earlier task may change any path, as a package's scripts may.
+    pub(crate) fn may_change_anything(&self) -> bool {
+        let is_limited =
+            |kind: &String| Kind::of(kind).is_service() || paths_of_kind(kind).is_some();
+        !self.pending.kinds.iter().all(is_limited)
+            || self.possible_creators.iter().any(|creator| {
+                !matches!(
+                    creator.effects,
+                    PossibleEffects::Started
+                        | PossibleEffects::Paths(_)
+                        | PossibleEffects::Within(_)
+                )
+            })
+    }
+
+    /// Returns true if an earlier task with limited effects may change what is read at a resolved
+    /// path. See `may_change_anything` for the other tasks.
+    pub(crate) fn may_change(&self, path: &Path, extent: Extent) -> bool {
+        let overlaps = |root: &Path| {
+            path.starts_with(root) || extent != Extent::Path && root.starts_with(path)
+        };
+        let may_create = |root: &Path| overlaps(root) || root.starts_with(path) && !path.exists();
+        // A directory's mode and owner make no difference to what root finds below it.
+        let is_root = rustix::process::geteuid().is_root();
+        let changes_ancestor = |ancestor: &Path| match self.nodes.get(ancestor) {
+            Some(Some(Node { kind: NodeKind::Kept, .. })) if is_root => false,
+            node => node.is_some(),
+        };
+        let lists = self.states_of(PACKAGE_LISTS).next().map(|_| PACKAGE_LISTS);
+        let kinds = self.pending.kinds.iter().map(String::as_str).chain(lists);
+        let changes_services = self.pending.kinds.iter().any(|kind| Kind::of(kind).is_service())
+            || self.starts_any_service();
+        has_key_in(&self.nodes, path, extent)
+            || has_key_in(&self.unknown_content, path, extent)
+            || path
+                .ancestors()
+                .any(|at| changes_ancestor(at) || self.unknown_content.contains_key(at))
+            || self.pending.undeclared_writes.iter().any(|root| may_create(root))
+            || kinds.filter_map(paths_of_kind).flatten().any(|root| overlaps(Path::new(root)))
+            || changes_services && service_may_change(path, extent)
+            || self.possible_creators.iter().any(|creator| match &creator.effects {
+                PossibleEffects::Paths(roots) => roots.iter().any(|root| may_create(root)),
+                PossibleEffects::Within(root) => may_create(root),
+                _ => false,
+            })
+    }
+}
+
+fn has_key_in<T>(map: &BTreeMap<PathBuf, T>, path: &Path, extent: Extent) -> bool {
+    let keys = map.range(path.to_path_buf()..).map(|(key, _)| key);
+    let mut below = keys.take_while(|key| key.starts_with(path));
+    match extent {
+        Extent::Path => map.contains_key(path),
+        _ => below.any(|key| extent.includes(path, key)),
+    }
+}
+
+/// Returns the only paths that a change of this kind affects, if they are known.
+fn paths_of_kind(kind: &str) -> Option<&'static [&'static str]> {
+    match kind {
+        PACKAGE_LISTS => Some(&PACKAGE_LIST_PATHS),
+        "hostname" => Some(&["/etc/hostname", "/proc/sys/kernel/hostname"]),
+        "parameter" => Some(&["/proc/sys"]),
+        _ => None,
+    }
+}
+
+/// Returns true if starting, stopping or enabling a service may change a path. Shells look at their
+/// working directory, so an existing directory counts only if its entries are read or it is in `/run`.
+fn service_may_change(path: &Path, extent: Extent) -> bool {
+    let is_lasting_directory =
+        || extent == Extent::Path && !path.starts_with("/run") && path.is_dir();
+    !PROGRAM_PATHS.iter().any(|root| path.starts_with(root)) && !is_lasting_directory()
+}
