@@ -8,6 +8,7 @@ mod delegates;
 mod diff;
 mod escaping;
 mod literal_text;
+mod observe;
 mod order;
 mod prediction;
 mod python_modules;

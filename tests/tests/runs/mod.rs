@@ -7,6 +7,7 @@ mod fresh;
 mod handover;
 mod interrupted;
 mod libraries;
+mod observe;
 mod observed_state;
 mod packages;
 mod pipeline;

@@ -2,6 +2,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
+use crate::apply::module::mark_changes_unknown;
 use crate::apply::module::request::working_directory;
 use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
@@ -10,6 +11,7 @@ use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
 use formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::yaml::Data;
 use plan::event::{Changed, Status};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
@@ -39,6 +41,12 @@ pub(crate) async fn raw(
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
     if !applies_all_changes(ctx, scope)? {
+        // The agent does not see this command, but must not observe later ones as if it had not run.
+        let changed_when = ctx.task.changed_when.as_ref().map(|node| node.data());
+        if ctx.run.options.observes && !matches!(changed_when, Some(Data::Bool(false))) {
+            let origin = format!("the task `{}`", ctx.task_info.name);
+            mark_changes_unknown(ctx, scope, args, &origin).await;
+        }
         for name in ["rc", "stdout", "stderr"] {
             returns.insert(Value::str(name), Value::unknown(name));
         }
