@@ -40,9 +40,11 @@ UNIT
 fi
 # Virtual machines on a host want networks of their own.
 [ ! -e "$root/usr/bin/qemu-system-x86_64" ] || devices="$devices --bind=/dev/net/tun"
+# Real hosts have Landlock, which systemd 252 does not yet allow in containers.
+landlock='landlock_create_ruleset landlock_add_rule landlock_restrict_self'
 while :; do
   # CAP_SYS_TIME stays away: a host must not set the clock of the whole machine.
   systemd-nspawn -q -D "$root" --boot --register=no --keep-unit --machine="$name" --network-bridge="$bridge" \
-    --capability=all --drop-capability=CAP_SYS_TIME --bind=/dev/fuse $devices $docker
+    --capability=all --drop-capability=CAP_SYS_TIME --system-call-filter="$landlock" --bind=/dev/fuse $devices $docker
   [ $? = 133 ] || exit
 done

@@ -122,6 +122,8 @@ impl Policy {
             {
                 Ok(Verdict::Continue)
             }
+            // A child that has ended is no longer traced, and a signal has no effect on it.
+            SYS_kill if is_ended_child(Tracee(a as pid_t)) => Ok(Verdict::Return(0)),
             SYS_clock_gettime => self.write_time(tracee, b, 1),
             SYS_gettimeofday => self.write_time(tracee, a, 1000),
             #[cfg(target_arch = "x86_64")]
@@ -285,7 +287,7 @@ impl Policy {
     }
 
     /// Landlock does not check modes, so the call is never executed. Bash sets the mode that its
-    /// file for a here-document already has.
+    /// file for a here-document already has, and another after removing the file.
     fn change_mode(
         &mut self,
         tracee: Tracee,
@@ -293,8 +295,10 @@ impl Policy {
         mode: u64,
     ) -> Result<Verdict, Hindrance> {
         let target = self.resolve(tracee, path, true)?;
-        let has_mode = target.metadata.is_some_and(|found| found.mode() & 0o7777 == mode as u32);
-        if has_mode && self.is_scratch(&target.path) {
+        let is_immaterial = target
+            .metadata
+            .is_some_and(|found| found.mode() & 0o7777 == mode as u32 || found.nlink() == 0);
+        if is_immaterial && self.is_scratch(&target.path) {
             Ok(Verdict::Return(0))
         } else {
             Err(Hindrance::Write(target.path))
@@ -407,6 +411,12 @@ fn describe_call(number: i64) -> Option<&'static str> {
         SYS_ptrace | SYS_process_vm_readv | SYS_process_vm_writev => "inspect another process",
         _ => return None,
     })
+}
+
+fn is_ended_child(process: Tracee) -> bool {
+    let parent = process.status("PPid").ok().and_then(|id| id.parse().ok());
+    process.status("State").is_ok_and(|state| state == "Z")
+        && parent.is_some_and(|id| Tracee(id).is_traced())
 }
 
 fn is_harmless_to_read(path: &Path, metadata: &std::fs::Metadata) -> bool {
