@@ -15,7 +15,7 @@ mod jinja_tests;
 mod lookups;
 mod plugins;
 mod rendering;
-mod scope;
+pub(crate) mod scope;
 mod syntax;
 mod values;
 

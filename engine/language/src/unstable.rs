@@ -3,3 +3,5 @@
 pub mod url_passwords {
     pub use crate::url_passwords::*;
 }
+
+pub use crate::template::scope::settings::user_name;

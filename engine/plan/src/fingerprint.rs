@@ -105,11 +105,13 @@ impl Fingerprinter {
                     minimum_version(Kind::of(&change.kind), &field.name, &field.after).is_none()
                 })
             };
+            // The old values of a packaged file are only expected, because scripts may change it.
+            let is_observed = change.brought_by.is_none() || !Kind::of(&change.kind).is_path();
             change
                 .fields
                 .iter()
                 .map(|field| Fingerprint {
-                    before: fingerprint_if_known(&field.before),
+                    before: fingerprint_if_known(&field.before).filter(|_| is_observed),
                     after: after(field),
                     anywhere: portable_fingerprint(&field.after),
                 })

@@ -287,7 +287,7 @@ pub fn field_diff(field: &Field) -> Option<String> {
         return None;
     }
     // The position of the lines in the file is unknown.
-    if field.partial == Some(PartialContent::Lines) {
+    if field.partial == Some(PartialContent::Lines) && before.is_empty() {
         return Some(shown_after.split_inclusive('\n').map(|line| format!("+{line}")).collect());
     }
     Some(unified_shown_as([before, after], [shown_before, shown_after], CONTEXT_LINES))

@@ -49,6 +49,9 @@ impl Module {
         match attempt(host) {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
+                if self.effects == Effects::Local {
+                    host.warn_of_unpackaged_path(&attempt);
+                }
                 let assumed_outcome = self
                     .foresight
                     .assumption()

@@ -4,6 +4,7 @@ pub mod assumptions;
 pub mod creators;
 pub(crate) mod influence;
 mod package_archive;
+pub(crate) mod package_contents;
 mod package_lists;
 mod package_names;
 mod package_scripts;

@@ -3,6 +3,7 @@
 use crate::Host;
 use crate::calls::io_error_message;
 use crate::calls::memory_file;
+use crate::packages::observe::PackageSources;
 use crate::records::rollback::access;
 use crate::records::secret_files::SecretFiles;
 use protocol::messages;
@@ -32,6 +33,7 @@ pub struct HostHandover {
     hidden_diffs: HashSet<String>,
     /// The run whose changes to login access are rolled back if the connection is lost.
     guarded_run: Option<String>,
+    package_sources: Option<PackageSources>,
 }
 
 impl Host {
@@ -45,6 +47,7 @@ impl Host {
             treats_all_as_secret: self.secret_files.treats_all_as_secret,
             hidden_diffs: std::mem::take(&mut self.secret_files.hidden_diffs),
             guarded_run: access::guarded_run_id(),
+            package_sources: self.memory.agent.take(),
         }
     }
 
@@ -54,8 +57,15 @@ impl Host {
     /// # Errors
     /// The overlay cannot be parsed.
     pub fn restore_handover(&mut self, handover: HostHandover) -> io::Result<()> {
-        let HostHandover { overlay, secret_files, treats_all_as_secret, hidden_diffs, guarded_run } =
-            handover;
+        let HostHandover {
+            overlay,
+            secret_files,
+            treats_all_as_secret,
+            hidden_diffs,
+            guarded_run,
+            package_sources,
+        } = handover;
+        package_sources.into_iter().for_each(|sources| self.memory.agent.set(sources));
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
         self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret, hidden_diffs };
         self.import_overlay(&overlay)

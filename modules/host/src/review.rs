@@ -80,8 +80,17 @@ impl ReviewRestriction {
         };
         if let Some(alias) = self.aliases.get(&change.name) {
             change.to_mut().name.clone_from(alias);
+        } else if let Some(name) = self.name_below_alias(&change.name) {
+            change.to_mut().name = name;
         }
         change
+    }
+
+    /// Returns the plan's name for a path in a directory that has an alias.
+    fn name_below_alias(&self, path: &str) -> Option<String> {
+        path.rmatch_indices('/').find_map(|(at, _)| {
+            self.aliases.get(&path[..at]).map(|alias| format!("{alias}{}", &path[at..]))
+        })
     }
 
     /// Returns true if a change needs no decision from the controller: the permission covers it, or
@@ -295,6 +304,19 @@ impl Host {
             && permit.lists(alias)
         {
             restriction.aliases.insert(target.to_owned(), alias.to_owned());
+        }
+    }
+
+    /// Returns true if the reviewed plan changes this path without having seen it.
+    pub(crate) fn was_planned_unseen(&self, path: &str) -> bool {
+        let permission = self.restriction.as_ref().map(|restriction| &restriction.permission);
+        matches!(permission, Some(Permission::Reviewed { permit, .. }) if permit.is_unseen_path(path))
+    }
+
+    /// Checks changes at and below `target` under the path `alias`, which leads there.
+    pub(crate) fn record_path_alias(&mut self, alias: String, target: String) {
+        if let Some(restriction) = &mut self.restriction {
+            restriction.aliases.insert(target, alias);
         }
     }
 

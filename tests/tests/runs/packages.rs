@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod architectures;
+mod observe;
 mod plans;
 
 use serde_json::{Value, json};

@@ -21,6 +21,7 @@ impl Files<'_> {
     /// Fails on an I/O error, or with "did not converge" if something still differs after the
     /// change.
     pub fn converge(&mut self, path: &Path, desired: &DesiredPath) -> Result<bool, ModuleError> {
+        self.read_packages_for(path);
         let steps = self.steps_to_converge(path, desired)?;
         let differs = !steps.is_empty();
         self.host.track_path(path, desired)?;
@@ -37,6 +38,7 @@ impl Files<'_> {
             let follow = desired.follow
                 && !matches!(desired.entry, Some(Entry::Absent | Entry::Link(_) | Entry::Hard(_)));
             self.check_foreign_symlink(path, follow, &steps)?;
+            self.record_link_aliases(path, follow);
             self.host.check_changes(steps.iter().map(|step| &step.change))?;
         }
         let parent_count = if matches!(desired.entry, Some(Entry::Directory)) {
@@ -46,6 +48,7 @@ impl Files<'_> {
         };
         for (index, step) in steps.into_iter().enumerate() {
             let creator = self.possible_creator(&step);
+            let package = self.installing_package(&step.resolved);
             // Keep an assumed parent out of the overlay, so that later tasks still allow for the
             // unknown entries that it may contain.
             let is_assumed_parent = index < parent_count && self.is_assumed(&step.resolved)?;
@@ -55,7 +58,7 @@ impl Files<'_> {
             self.host.track_path_change(&step.resolved, &step.change);
             let change = match creator {
                 Some(creator) => self.with_unknown_old_values(&step, creator),
-                None => step.change,
+                None => self.with_expected_old_values(step.change, package),
             };
             if !self.host.live {
                 self.mark_attributes_known(&step.resolved, desired);
@@ -72,6 +75,23 @@ impl Files<'_> {
             self.require_converged(path, attributes_only.as_ref().unwrap_or(desired))?;
         }
         Ok(differs)
+    }
+
+    /// In the apply of a reviewed plan, records the links in `path` that the plan could not see,
+    /// because an earlier task has created them. Includes a final link if `follow` is true.
+    pub(super) fn record_link_aliases(&mut self, path: &Path, follow: bool) {
+        if self.host.restriction.is_none() {
+            return;
+        }
+        for alias in path.ancestors() {
+            let name = display_path(alias);
+            if self.host.was_planned_unseen(&name)
+                && let Ok(target) = self.resolve(alias, follow || alias != path)
+                && target != alias
+            {
+                self.host.record_path_alias(name, display_path(&target));
+            }
+        }
     }
 
     /// Fails if `path` still differs from `desired` after it was changed.

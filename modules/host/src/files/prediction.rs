@@ -2,5 +2,6 @@
 
 pub(super) mod assumptions;
 pub(super) mod directory_cache;
+mod packaged_files;
 pub(super) mod permissions;
 pub(super) mod uncertain_files;

@@ -58,6 +58,12 @@ impl Host {
         self.memory.agent.get::<Disclosure>().is_some_and(|disclosure| disclosure.hides_diff)
     }
 
+    /// Returns true if the current task edits parts of files instead of declaring whole files.
+    pub(crate) fn edits_files(&self) -> bool {
+        let disclosure = self.memory.agent.get::<Disclosure>();
+        disclosure.is_some_and(|disclosure| matches!(disclosure.source, TextSource::Arguments(_)))
+    }
+
     /// Returns true if a file is private. So is one that cannot be examined.
     pub(crate) fn is_private_file(&mut self, path: &Path) -> bool {
         let Ok(resolved) = self.files().resolve_symlinks(path) else { return true };

@@ -5,6 +5,7 @@ use super::{FileKind, Files, ReadCache, Stat};
 use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES};
 use crate::overlay::assumptions::Assumption;
 use crate::overlay::creators::HostObject;
+use crate::overlay::package_contents::is_packaged_location;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use formats::digest;
 use protocol::outcome::ModuleError;
@@ -29,6 +30,7 @@ impl Files<'_> {
     /// Fails on an I/O error. In a plan, returns `ModuleError::Unknown` if the path is missing but
     /// an earlier task may create it.
     pub fn stat(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
+        self.read_packages_for(path);
         let resolved = self.resolve(path, false)?;
         self.stat_resolved_or_unknown(&resolved)
     }
@@ -36,6 +38,7 @@ impl Files<'_> {
     /// Returns the metadata of `path`, following symlinks. Returns `None` if it does not exist, or
     /// is a dangling or untrusted symlink.
     pub fn stat_followed(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
+        self.read_packages_for(path);
         match self.resolve(path, true) {
             Err(_) if self.is_untrusted_symlink(path)? => Ok(None),
             resolved => self.stat_resolved_or_unknown(&resolved?),
@@ -44,6 +47,7 @@ impl Files<'_> {
 
     /// Resolves all symlinks in `path`, whether or not its target exists.
     pub fn resolve_symlinks(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
+        self.read_packages_for(path);
         self.resolve(path, true)
     }
 
@@ -69,6 +73,7 @@ impl Files<'_> {
         max_bytes: u64,
     ) -> Result<Vec<u8>, ModuleError> {
         let resolved = self.resolve(path, true)?;
+        self.copy_up_packaged(&resolved);
         if let Some(known) = self.known_partial_content(&resolved)? {
             let start = known.len().min(offset as usize);
             return Ok(
@@ -94,6 +99,7 @@ impl Files<'_> {
     /// may create it.
     pub(crate) fn read_if_exists(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
         let resolved = self.resolve(path, true)?;
+        self.copy_up_packaged(&resolved);
         match self.stat_resolved(&resolved)? {
             Some(stat) => {
                 self.read_resolved(path, &resolved, &stat).map(|content| Some(content.into_vec()))
@@ -225,6 +231,9 @@ impl Files<'_> {
             names.sort();
             return Ok(Some(names));
         }
+        if is_packaged_location(&resolved) && self.host.packages().has_unread() {
+            self.host.packages().read_planned();
+        }
         let disk_names = match self.host.overlay.lookup(&resolved) {
             OverlayEntry::Present(Node { kind: NodeKind::Directory, .. }) => Vec::new(),
             // The directory is only assumed to exist, and may have more entries than the plan put
@@ -234,7 +243,9 @@ impl Files<'_> {
             }
             _ => list_on_disk(&resolved)?,
         };
-        Ok(Some(self.host.overlay.names_in(&resolved, disk_names).into_iter().collect()))
+        let mut names = self.host.overlay.names_in(&resolved, disk_names);
+        names.extend(self.host.overlay.packaged_names_in(&resolved));
+        Ok(Some(names.into_iter().collect()))
     }
 
     /// Like `stat_resolved`, but in a plan a missing path is unknown if an earlier task may create
@@ -243,6 +254,7 @@ impl Files<'_> {
         &mut self,
         resolved: &Path,
     ) -> Result<Option<Stat>, ModuleError> {
+        self.copy_up_packaged(resolved);
         let found = self.stat_resolved(resolved)?;
         if found.is_some() || self.host.live {
             return Ok(found);
@@ -250,8 +262,7 @@ impl Files<'_> {
         if let Some(assumptions) = &mut self.host.assumptions {
             assumptions.missing_lookups.insert(resolved.to_path_buf());
         }
-        let overlay = &self.host.overlay;
-        if let Some(why) = overlay.unknown_content.get(resolved).cloned() {
+        if let Some(why) = self.host.overlay.unknown_content.get(resolved).cloned() {
             return match &self.host.assumptions {
                 Some(_) => self.assumed_stat(resolved, &why),
                 None => Err(ModuleError::Unknown(format!(
@@ -260,6 +271,10 @@ impl Files<'_> {
                 ))),
             };
         }
+        if self.assumes_no_script_creates(resolved) {
+            return Ok(None);
+        }
+        let overlay = &self.host.overlay;
         let Some(possible_creator) = overlay.possible_creator_of(HostObject::Path(resolved)) else {
             return Ok(None);
         };
@@ -283,6 +298,7 @@ impl Files<'_> {
 
     /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
     pub fn remains_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
+        self.read_packages_for(path);
         let resolved = self.resolve(path, false)?;
         let overlay = &self.host.overlay;
         Ok(!self.host.live
@@ -296,6 +312,7 @@ impl Files<'_> {
     /// # Errors
     /// Returns `ModuleError::Unknown` if an earlier task plausibly adds entries.
     pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
+        self.read_packages_for(&directory.join("*"));
         let resolved = self.resolve(directory, true)?;
         match self.host.overlay.creator_of_entries(&resolved).filter(|_| !self.host.live) {
             Some(creator) => Err(ModuleError::Unknown(format!(
@@ -313,46 +330,48 @@ impl Files<'_> {
         if self.host.live {
             return stat_on_disk();
         }
-        match self.host.overlay.lookup(resolved) {
-            OverlayEntry::Untracked => stat_on_disk(),
-            OverlayEntry::Missing => Ok(None),
-            OverlayEntry::Present(node) => {
-                let (mode, uid, gid, times) =
-                    (node.mode, node.uid, node.gid, (node.times.0, node.times.1, node.times.1));
-                let build_stat = |kind, size: u64, target| {
-                    let blocks = (size.div_ceil(512), 4096);
-                    Stat {
-                        kind,
-                        mode,
-                        uid,
-                        gid,
-                        size,
-                        inode: 0,
-                        device: 0,
-                        device_type: 0,
-                        blocks,
-                        links: 1,
-                        times,
-                        target,
-                    }
+        let packaged;
+        let node = match self.host.overlay.lookup(resolved) {
+            OverlayEntry::Present(node) => node,
+            OverlayEntry::Untracked if let Some(stat) = stat_on_disk()? => return Ok(Some(stat)),
+            OverlayEntry::Untracked | OverlayEntry::Missing => {
+                let Some((file, package)) = self.host.overlay.packaged_file(resolved) else {
+                    return Ok(None);
                 };
-                Ok(match &node.kind {
-                    NodeKind::Kept => {
-                        stat_on_disk()?.map(|real| Stat { mode, uid, gid, times, ..real })
-                    }
-                    NodeKind::File(bytes) => {
-                        Some(build_stat(FileKind::File, bytes.len() as u64, None))
-                    }
-                    NodeKind::Sent { size, .. } => Some(build_stat(FileKind::File, *size, None)),
-                    NodeKind::Directory => Some(build_stat(FileKind::Directory, 0, None)),
-                    NodeKind::Link(target) => Some(build_stat(
-                        FileKind::Link,
-                        target.as_os_str().len() as u64,
-                        Some(target.clone()),
-                    )),
-                })
+                packaged = file.to_node(package);
+                &packaged
             }
-        }
+        };
+        let (mode, uid, gid, times) =
+            (node.mode, node.uid, node.gid, (node.times.0, node.times.1, node.times.1));
+        let build_stat = |kind, size: u64, target| {
+            let blocks = (size.div_ceil(512), 4096);
+            Stat {
+                kind,
+                mode,
+                uid,
+                gid,
+                size,
+                inode: 0,
+                device: 0,
+                device_type: 0,
+                blocks,
+                links: 1,
+                times,
+                target,
+            }
+        };
+        Ok(match &node.kind {
+            NodeKind::Kept => stat_on_disk()?.map(|real| Stat { mode, uid, gid, times, ..real }),
+            NodeKind::File(bytes) => Some(build_stat(FileKind::File, bytes.len() as u64, None)),
+            NodeKind::Sent { size, .. } => Some(build_stat(FileKind::File, *size, None)),
+            NodeKind::Directory => Some(build_stat(FileKind::Directory, 0, None)),
+            NodeKind::Link(target) => Some(build_stat(
+                FileKind::Link,
+                target.as_os_str().len() as u64,
+                Some(target.clone()),
+            )),
+        })
     }
 
     /// Returns the absolute path with symlinks resolved, including a final one if `follow` is true.

@@ -1,6 +1,7 @@
 //! Planned actions whose effects are not fully known, and what each may create. Only those objects
 //! are unknown to later tasks.
 
+use super::package_contents::ObservedPackage;
 use super::path_serialization;
 use super::{FileLists, MatchStrength, PackageName, ProvidingPackage, files_of_archive};
 use serde::{Deserialize, Serialize};
@@ -59,6 +60,9 @@ pub struct Package {
     /// takes longer than planning the package.
     #[serde(skip)]
     files: OnceLock<BTreeSet<PathBuf>>,
+    /// Set if the plan may read the package's archive.
+    #[serde(default)]
+    pub(super) observed: Option<ObservedPackage>,
 }
 
 impl Package {
@@ -72,6 +76,7 @@ impl Package {
             file_lists: None,
             paths_on_other_hosts: BTreeSet::new(),
             files: OnceLock::new(),
+            observed: None,
         }
     }
 
@@ -103,6 +108,9 @@ impl Package {
             .providing_package()
             .match_strength(&self.name)
             .filter(|_| !self.name.is_code_only || !query.is_config_or_data());
+        if let Some(likelihood) = self.observed_likelihood(query.object, name_match) {
+            return likelihood;
+        }
         if name_match.is_some() {
             return name_match;
         }

@@ -144,9 +144,9 @@ const INTEGRATION_DIRECTORIES: &[&str] = &[
 
 /// Words that are too generic to identify a package or file.
 const COMMON_WORDS: &[&str] = &[
-    "all", "and", "base", "bin", "client", "common", "conf", "config", "core", "daemon", "data",
-    "default", "dev", "doc", "extra", "extras", "for", "full", "info", "lib", "light", "local",
-    "main", "manager", "module", "modules", "perl", "plugin", "plugins", "python", "sbin",
+    "all", "and", "apt", "base", "bin", "client", "common", "conf", "config", "core", "daemon",
+    "data", "default", "dev", "doc", "extra", "extras", "for", "full", "info", "lib", "light",
+    "local", "main", "manager", "module", "modules", "perl", "plugin", "plugins", "python", "sbin",
     "server", "service", "standard", "support", "system", "the", "tool", "tools", "usr", "util",
     "utils",
 ];
@@ -446,6 +446,7 @@ mod tests {
             ("liblocale-gettext-perl", "/etc/locale.gen"),
             ("libdav1d6", "/etc/dovecot/conf.d/10-auth.conf"),
             ("python3-apt", "/etc/apt/sources.list.d/shop.list"),
+            ("apt-transport-https", "/etc/cron-apt/action.d/3-download"),
             ("certbot", "/decrypted"),
         ] {
             assert!(!may(package, path), "{package} {path}");

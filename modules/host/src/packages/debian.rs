@@ -3,6 +3,7 @@
 pub(super) mod apt;
 mod batch_transaction;
 mod control;
+mod download;
 pub(super) mod dpkg;
 mod hook;
 mod listing;

@@ -1,5 +1,6 @@
 //! Manages packages with dnf and yum, which can both preview a transaction.
 
+mod download;
 mod list;
 mod lookahead;
 
@@ -254,6 +255,7 @@ impl Packages<'_> {
                     })
                     .collect::<Vec<_>>(),
             );
+            self.record_rpm_origins(manager, &names, None, options);
             return Ok(Vec::new());
         };
         if rows.iter().any(|row| row.is_downgrade) && !options.allow_downgrade {
@@ -285,6 +287,7 @@ impl Packages<'_> {
         let steps: Vec<PackageStep> = pending_rows.iter().map(step).collect();
         self.require_reviewed(&steps)?;
         self.record_package_changes_with_pins(&steps, &names);
+        self.record_rpm_origins(manager, &names, Some(&pending_rows), options);
         if let Some(output) = self
             .host
             .run_mutating(&dnf_command(manager, verb, &names, options, &["-y"]).uninterruptible())?

@@ -4,6 +4,7 @@ mod debian;
 mod dnf;
 mod failure;
 mod lists;
+pub(crate) mod observe;
 mod other_managers;
 mod queued_packages;
 mod released;
@@ -228,6 +229,9 @@ impl Packages<'_> {
                 .with_file_lists(lists.take());
             if let Some(found) = paths_on_other_hosts.iter().find(|found| found.name == step.name) {
                 package = package.with_known_paths(found.paths.iter().map(PathBuf::from).collect());
+            }
+            if self.host.observes() {
+                package = package.observed_as(&step.name);
             }
             let description = format!("the package {}", step.name);
             self.host.overlay().mark_rewritten_files_unknown(name, &description);

@@ -197,7 +197,7 @@ impl Host {
             let flag = |key: &str| state.get(key).and_then(Value::as_bool).unwrap_or_default();
             return Ok(ServiceState { running: flag("running"), enabled: flag("enabled") });
         }
-        if self.files().stat_followed(&Path::new("/etc/init.d").join(name))?.is_none() {
+        if self.files().stat_unless_packaged(&Path::new("/etc/init.d").join(name))?.is_none() {
             return Err(match self.pending_creator(HostObject::Unit(name)) {
                 Some(why) => ModuleError::Unknown(format!("the service {name} ({why})")),
                 None => Failure::new(format!(

@@ -21,6 +21,8 @@ pub struct TaskPermit {
     /// The position in [`TaskPermit::changes`] of one that implies the most changes to resources
     /// that are not listed, such as dependencies.
     broadest: Option<usize>,
+    /// In an excerpt: the paths whose previous state the plan did not know, sorted.
+    unseen_paths: Vec<String>,
 }
 
 impl TaskPermit {
@@ -33,7 +35,7 @@ impl TaskPermit {
         let broadest = all()
             .position(ResourceChange::has_open_version)
             .or_else(|| all().position(|change| change.certainty != Certainty::Unreported));
-        TaskPermit { exact, patterns, broadest }
+        TaskPermit { exact, patterns, broadest, unseen_paths: Vec::new() }
     }
 
     /// Returns all planned changes.
@@ -49,6 +51,12 @@ impl TaskPermit {
     /// Returns true if a change to a resource with exactly this name is planned.
     pub fn lists(&self, name: &str) -> bool {
         !self.named(name).is_empty()
+    }
+
+    /// Returns true if this excerpt's plan changes a path that an earlier task may create, so that
+    /// it could not tell whether the path is a link.
+    pub fn is_unseen_path(&self, path: &str) -> bool {
+        self.unseen_paths.binary_search_by(|other| other.as_str().cmp(path)).is_ok()
     }
 
     /// Returns true if a planned change permits `actual`.
@@ -78,18 +86,23 @@ impl TaskPermit {
     ///
     /// The excerpt never permits more than the whole.
     pub fn excerpt(&self, subject: Option<&str>) -> TaskPermit {
-        let exact: Vec<_> = match subject.filter(|_| self.exact.len() > MAX_SENT_PER_NAME) {
-            None => self.exact.iter().filter_map(fingerprints_only).collect(),
+        let selected: Vec<_> = match subject.filter(|_| self.exact.len() > MAX_SENT_PER_NAME) {
+            None => self.exact.iter().collect(),
             Some(subject) => ancestors(subject)
                 .flat_map(|name| self.named(name).iter().take(MAX_SENT_PER_NAME))
                 .chain(self.below(subject))
-                .filter_map(fingerprints_only)
                 .collect(),
         };
+        let exact: Vec<_> = selected.iter().copied().filter_map(fingerprints_only).collect();
         let is_whole = exact.len() == self.exact.len();
         let mut excerpt = TaskPermit::new(exact);
         // A package that is missing from the excerpt would pass as a dependency of another.
         excerpt.broadest.take_if(|_| !is_whole);
+        let unseen = selected
+            .into_iter()
+            .filter(|change| change.is_unknown_before() && change.resource.kind().is_path());
+        excerpt.unseen_paths = unseen.map(|change| change.resource.name.clone()).collect();
+        excerpt.unseen_paths.sort();
         excerpt
     }
 

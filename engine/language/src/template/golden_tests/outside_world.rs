@@ -75,6 +75,15 @@ fn included_templates_get_the_line_endings_of_the_outer_one() {
 }
 
 #[test]
+fn the_template_lookup_names_the_owner_of_the_file() {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("header.j2"), "{{ 'by ' + template_uid }}").unwrap();
+    let scope = data_scope([("folder", Value::from(directory.path().display().to_string()))]);
+    let owner = crate::unstable::user_name(rustix::process::geteuid().as_raw());
+    assert_renders_to("{{ lookup('template', 'header.j2') }}", &scope, &format!("by {owner}"));
+}
+
+#[test]
 fn the_vars_lookup_reports_the_error_in_the_value() {
     let scope = scope("{url: 'https://{{ domian }}/', ratio: '{{ 1 / 0 }}'}");
     for (name, cause) in [

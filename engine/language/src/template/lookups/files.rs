@@ -14,6 +14,7 @@ use crate::template::values::{lazy_value, taint};
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
@@ -187,7 +188,7 @@ fn template(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
 }
 
 /// Returns the variables that the `template` lookup adds for a file: `template_path`,
-/// `template_fullpath` and, unless it is defined, `ansible_managed`.
+/// `template_fullpath`, `template_host`, `template_uid`, `template_mtime` and, unless it is defined, `ansible_managed`.
 fn template_variables(
     request: &LookupRequest<'_>,
     name: &str,
@@ -195,11 +196,18 @@ fn template_variables(
 ) -> indexmap::IndexMap<String, Value> {
     let managed = || Value::from(settings::ansible_managed(name, path));
     let managed = request.frame.lookup("ansible_managed").is_none().then(managed);
+    // A file that exists only in the plan will belong to this user.
+    let metadata = path.metadata().ok();
+    let uid = metadata.as_ref().map_or(rustix::process::geteuid().as_raw(), MetadataExt::uid);
+    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let path = absolute_path_value(path);
     let mut names: indexmap::IndexMap<String, Value> = ["template_path", "template_fullpath"]
         .into_iter()
         .map(|name| (name.to_owned(), path.clone()))
         .collect();
+    names.insert("template_host".to_owned(), host.into());
+    names.insert("template_uid".to_owned(), settings::user_name(uid).into());
+    names.extend(metadata.map(|metadata| ("template_mtime".to_owned(), metadata.mtime().into())));
     names.extend(managed.map(|managed| ("ansible_managed".to_owned(), managed)));
     names
 }

@@ -46,7 +46,7 @@ pub fn ansible_managed(name: &str, path: &Path) -> String {
 }
 
 /// Returns the name of a local user, or the numeric uid if there is no such user.
-fn user_name(uid: u32) -> String {
+pub fn user_name(uid: u32) -> String {
     let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let entry = accounts.lines().find(|line| line.split(':').nth(2) == Some(&uid.to_string()));
     entry.and_then(|line| line.split(':').next()).map_or_else(|| uid.to_string(), str::to_owned)

@@ -20,6 +20,7 @@ impl Host {
         match self.files().stat(path)? {
             Some(stat) if stat.kind == FileKind::Link => {
                 let target = self.files().resolve_symlinks(path)?;
+                self.files().record_link_aliases(path, true);
                 self.task.requested_paths.insert(target.clone(), path.to_path_buf());
                 Ok(target)
             }

@@ -51,7 +51,9 @@ impl Units<'_> {
         for directory in self.unit_directories() {
             for file in std::iter::once(name).chain(template.as_deref()) {
                 let path = directory.join(file);
-                if let Ok(Some(content)) = self.host.files().read(&path) {
+                if let Ok(Some(_)) = self.host.files().stat_unless_packaged(&path)
+                    && let Ok(Some(content)) = self.host.files().read(&path)
+                {
                     return Some(String::from_utf8_lossy(&content).into_owned());
                 }
                 // A plan may have written the file with gaps for unknown values.

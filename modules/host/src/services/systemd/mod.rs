@@ -237,6 +237,11 @@ impl Units<'_> {
         if let Some(target) = alias_target(name, &unit) {
             return self.converge_alias(name, &target, unit, desired);
         }
+        let is_query =
+            desired.run.is_none() && desired.enabled.is_none() && desired.masked.is_none();
+        if is_query && !unit.exists() && !unit.properties.contains_key(POSSIBLY_CREATED_BY) {
+            return Ok(ConvergedUnit { found: unit.clone(), unit });
+        }
         self.host.declare_resource(KIND, name, false);
         if unit.properties.contains_key(POSSIBLY_CREATED_BY) {
             return Ok(self.plan_future_unit(name, unit, desired));

@@ -142,3 +142,15 @@ fn the_agent_permits_nothing_that_the_controller_would_refuse() {
     }
     assert!(permitted_count > 250, "only {permitted_count} changes were permitted");
 }
+
+#[test]
+fn an_excerpt_names_only_the_paths_that_the_plan_could_not_see() {
+    let excerpt = TaskPermit::new([
+        change(Update, "file /edited", &[("content", "?", "a*")]),
+        change(Update, "file /seen", &[("content", "a", "b")]),
+        change(Update, "unit shop", &[("state", "?", "started")]),
+    ])
+    .excerpt(None);
+    let unseen = ["/edited", "/seen", "shop"].map(|name| excerpt.is_unseen_path(name));
+    assert_eq!(unseen, [true, false, false]);
+}

@@ -53,12 +53,16 @@ impl Packages<'_> {
                 unknown: true,
                 ..PackageStep::default()
             };
-            self.record_package_changes(&pending.iter().map(unknown).collect::<Vec<_>>());
+            let steps: Vec<PackageStep> = pending.iter().map(unknown).collect();
+            self.record_package_changes(&steps);
+            self.record_deb_origins(&steps, options, None);
             return Ok(None);
         }
         let steps =
             self.parse_and_check_steps(verb, &require_success(&apt_output, pending)?, pending)?;
         self.record_package_changes_with_pins(&steps, requested);
+        let file = args.last().copied().filter(|argument| argument.starts_with('/'));
+        self.record_deb_origins(&steps, options, pending.first().map(|s| &*s.name).zip(file));
         self.record_planned_steps(&apt_output.stdout_text());
         self.predict_marks(&steps, pending)?;
         // A plan returns the simulation's output.

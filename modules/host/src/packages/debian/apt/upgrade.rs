@@ -88,6 +88,7 @@ impl Packages<'_> {
         }
         self.require_reviewed(&steps)?;
         self.record_package_changes(&steps);
+        self.record_deb_origins(&steps, options, None);
         self.record_planned_steps(&apt_output.stdout_text());
         // Build dependencies are marked as manually installed.
         if args[0] != "build-dep" {
