@@ -263,7 +263,7 @@ mod tests {
         assert!(error((EntryType::GNULongName, "@", &long)).contains("oversized header"));
         let deep = "a/".repeat(30_000);
         let entries =
-            [(EntryType::GNULongName, "@", deep.as_bytes()), (EntryType::Regular, "x", b"")];
+            [(EntryType::GNULongName, "@", deep.as_bytes()), (EntryType::Regular, "x", &b""[..])];
         assert!(parse(&entries).unwrap_err().contains("too many files"));
         let whole = archive(&[(EntryType::Regular, "x", &[1; 2000])]);
         assert!(read_members(&mut &whole[..1000]).is_err(), "it is truncated");
