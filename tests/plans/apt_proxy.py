@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 MIRROR_TIMEOUT_SECONDS = 120
 
 
-def start(sources_list: str) -> int:
-    """Serve the mirrors of a `sources.list` on loopback until this process exits, and return the port."""
+def start(sources_list: str, address: str) -> int:
+    """Serve the mirrors of a `sources.list` at an address of this machine until this process exits, and return the port."""
     mirrors = {urlsplit(word).netloc for word in sources_list.split() if word.startswith("http://")}
 
     class Handler(BaseHTTPRequestHandler):
@@ -45,6 +45,6 @@ def start(sources_list: str) -> int:
         def log_message(self, format: str, *args: object) -> None:
             """Log nothing: apt reports failed requests itself."""
 
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+    server = ThreadingHTTPServer((address, 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     return server.server_port

@@ -1,4 +1,4 @@
-"""Compares a saved plan with what its apply changed on the host's filesystem."""
+"""Compares a saved plan with what its apply changed on one host's filesystem."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Any, Iterator
 
+from apply_output import ApplyOutput
 from snapshot import IGNORED, Snapshot, changed_paths
 
 PATH_KINDS = {"file", "directory", "link"}
@@ -21,7 +22,7 @@ PLACEHOLDER = re.compile(r"\((known after apply|sensitive|hidden)[^)]*\)")
 
 @dataclass
 class Entry:
-    """One change of a plan. A task that is known only after apply also has an entry of the kind `unknown`."""
+    """One change of a plan. A task whose changes are known only after apply also has an entry of the kind `unknown`."""
 
     task: str
     action: str
@@ -53,34 +54,29 @@ class Comparison:
     # Informational.
     side_effects: dict[str, str] = field(default_factory=dict)
     from_unknown_tasks: dict[str, str] = field(default_factory=dict)
+    from_allowance: dict[str, str] = field(default_factory=dict)
     not_verified: dict[str, str] = field(default_factory=dict)
     unplanned_packages: dict[str, str] = field(default_factory=dict)
 
 
-def plan_entries(plan: dict[str, Any]) -> Iterator[Entry]:
+def plan_rows(plan: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, dict[str, Any]]]:
+    """Yield each task with a host's name and its result."""
     for task in (task for play in plan["plays"] for task in play["tasks"]):
-        for row in task["hosts"].values():
-            if row["status"] == "unknown" and row["changed"] != "no":
-                yield Entry(task["name"], "run", "unknown", task["module"])
-            for change in row.get("changes", []):
-                fields = {planned["name"]: planned for planned in change.get("fields", [])}
-                may_be_so = bool(fields) and all(f.get("partial") == "lines" and not f.get("diff") for f in fields.values())
-                certain = row["status"] == "ok" and row["changed"] == "yes" and not change.get("brought_by") and not may_be_so
-                yield Entry(task["name"], change["action"], change["kind"], change["name"], certain, fields)
+        for host, row in task["hosts"].items():
+            yield task, host, row
 
 
-def reported_paths(apply_output: str) -> Iterator[tuple[str, str]]:
-    """Yield the task and the path of each file, directory and link change in the output of `engine apply -v`."""
-    # The results before the first play's heading come from the staleness check, which changes nothing.
-    heading = re.search(r"^(?!\w+: )\S.* on \S.*$", apply_output, re.MULTILINE)
-    task = ""
-    for line in apply_output[heading.end() if heading else 0 :].splitlines():
-        result = re.fullmatch(r" {0,10}[a-z]+  \S+ +(.*?)(  [\dhm. ]+s)?", line)
-        change = re.fullmatch(r" +[-+~] (?:file|directory|link) (/.*?)(  .*)?", line)
-        if change:
-            yield task, change[1]
-        elif result:
-            task = result[1]
+def row_entries(task: dict[str, Any], row: dict[str, Any]) -> Iterator[Entry]:
+    changes = row.get("changes", [])
+    # A conditional task lists its real changes if they are known, and otherwise a placeholder with the action `run`.
+    lists_real_changes = bool(changes) and all(change["action"] != "run" for change in changes)
+    if row["status"] == "unknown" and row["changed"] != "no" and not lists_real_changes:
+        yield Entry(task["name"], "run", "unknown", task["module"])
+    for change in changes:
+        fields = {planned["name"]: planned for planned in change.get("fields", [])}
+        may_be_so = bool(fields) and all(f.get("partial") == "lines" and not f.get("diff") for f in fields.values())
+        certain = row["status"] == "ok" and row["changed"] == "yes" and not change.get("brought_by") and not may_be_so
+        yield Entry(task["name"], change["action"], change["kind"], change["name"], certain, fields)
 
 
 def ancestors(path: str) -> Iterator[str]:
@@ -261,27 +257,47 @@ def check_planned_changes(
             result.missing[path] = f"{planned}: {mismatch}"
 
 
-def compare(plan: dict[str, Any], apply_output: str, before: Snapshot, after: Snapshot, apply_succeeded: bool) -> Comparison:
-    """Compare a plan with the snapshots around its apply. After a failed apply, look only for unplanned changes."""
-    entries = list(plan_entries(plan))
+def compare(
+    plan: dict[str, Any], output: ApplyOutput, names: set[str], before: Snapshot, after: Snapshot, apply_succeeded: bool
+) -> Comparison:
+    """Compare a plan with the snapshots of one machine around its apply. `names` are the inventory's names for that machine.
+
+    After a failed apply, look only for unplanned changes.
+    """
+    rows = [(task, row) for task, host, row in plan_rows(plan) if row.get("delegate", host) in names]
+    entries = [entry for task, row in rows for entry in row_entries(task, row)]
     changes = changed_paths(before, after)
     coverage = Coverage(entries, before, after)
     result = Comparison(changed_paths=len(changes))
-    reported = [(task, after.resolve(path)) for task, path in reported_paths(apply_output)]
+    applied = [change for change in output.changes if names & change.machines]
+    path_changes = [change for change in applied if change.kind in PATH_KINDS and change.name.startswith("/")]
+    reported = [(change.task, after.resolve(change.name)) for change in path_changes]
     if apply_succeeded:
         paths = {resolved for _, path in reported for resolved in (path, after.resolve(path, follow=True))}
         check_planned_changes(entries, changes, paths, after, result)
 
     unknown_tasks = {entry.task for entry in entries if entry.kind == "unknown"}
+    allowed_tasks = {use.task for use in output.allowance_uses}
+    # An allowed change has the same effects as a planned one.
+    allowed = [Entry(change.task, change.action, change.kind, change.name) for change in applied if change.task in allowed_tasks]
+    allowance = Coverage(allowed, before, after)
     # A task's own change needs an entry for that path, even if the path belongs to a planned package.
     for task, path in reported:
         if path not in changes or coverage.names(path):
             continue
-        findings = result.from_unknown_tasks if task in unknown_tasks else result.unexplained
+        if task in allowed_tasks:
+            findings = result.from_allowance
+        else:
+            findings = result.from_unknown_tasks if task in unknown_tasks else result.unexplained
         findings[path] = f"{changes[path]}; the apply reported it for task {task!r}"
-    has_side_effects = any(entry.has_side_effects() for entry in entries)
+    has_side_effects = any(entry.has_side_effects() for entry in [*entries, *allowed])
+    classified = {*result.unexplained, *result.from_unknown_tasks, *result.from_allowance}
     for path, description in changes.items():
-        if path not in result.unexplained and path not in result.from_unknown_tasks and not coverage.explains(path):
+        if path in classified or coverage.explains(path):
+            continue
+        if allowance.explains(path):
+            result.from_allowance[path] = description
+        else:
             (result.side_effects if has_side_effects else result.unexplained)[path] = description
     for name in sorted((before.package_files.keys() ^ after.package_files.keys()) - coverage.packages):
         result.unplanned_packages[name] = "installed" if name in after.package_files else "removed"

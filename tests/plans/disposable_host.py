@@ -1,4 +1,4 @@
-"""One disposable test host that is booted, used and removed without affecting any other set of hosts."""
+"""Disposable test hosts that are booted, used and removed without affecting any other set of hosts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SSH_GRACE_SECONDS = 30
 
 
 class HostError(Exception):
-    """The host could not be booted, set up or removed."""
+    """A host could not be booted, set up or removed."""
 
 
 def call(command: list[str], env: dict[str, str] | None = None) -> str:
@@ -31,36 +31,22 @@ def call(command: list[str], env: dict[str, str] | None = None) -> str:
 
 
 class Host:
-    """The only host of a set that `hosts up` left running.
+    """One host of a set."""
 
-    This object holds the set's lock, so `hosts down` and `hosts ssh` skip the set. It also removes the set's `kept`
-    marker, so if this process is killed, the next run that takes the set's number cleans up.
-    """
-
-    def __init__(self, program: Path, directory: Path) -> None:
-        self.program = program
-        self.directory = directory
-        self.root = directory / "node-0/root"
-        self._marker = directory / "kept"
-        if not self._marker.is_file():
-            raise HostError(f"{directory} is not a kept set of test hosts")
-        self._lock = os.open(directory.with_suffix(".lock"), os.O_WRONLY)
-        fcntl.flock(self._lock, fcntl.LOCK_EX)
-        self._checkout = self._marker.read_text()
-        self._marker.unlink()
-
-    @classmethod
-    def boot(cls, program: Path, packages: str) -> Host:
-        output = call([str(program), "up", "1", *(["--packages", packages] if packages else [])])
-        inventory = re.search(r"^as a file: (.+)$", output, re.MULTILINE)
-        if not inventory:
-            raise HostError(f"`hosts up` did not print the path of its inventory: {output}")
-        return cls(program, Path(inventory[1]).parent)
+    def __init__(self, directory: Path, name: str) -> None:
+        self.name = name
+        self.root = directory / name / "root"
+        self._directory = directory
 
     def _ssh(self, *options: str) -> list[str]:
-        # The set's own keepalive of three seconds is too short for a busy machine.
-        settings = [f"ControlPath={self.directory}/verify.ctl", "ControlPersist=yes", "ServerAliveInterval=30", "ConnectTimeout=30"]
-        return ["ssh", "-F", str(self.directory / "ssh_config"), *(f"-o{setting}" for setting in settings), *options, "node-0"]
+        # The set's own keepalive is too short for a busy machine.
+        settings = ["ControlPersist=yes", "ServerAliveInterval=30", "ConnectTimeout=30"]
+        settings.append(f"ControlPath={self._directory}/verify-{self.name}.ctl")
+        return ["ssh", "-F", str(self._directory / "ssh_config"), *(f"-o{setting}" for setting in settings), *options, self.name]
+
+    def gateway(self) -> str:
+        """Return this machine's address in the host's network."""
+        return call([*self._ssh(), "echo $SSH_CLIENT"]).split()[0]
 
     def connect(self, host_port: int, local_port: int) -> None:
         """Open the SSH connection that all commands share, and forward a loopback port of the host to this machine.
@@ -85,12 +71,44 @@ class Host:
             except subprocess.TimeoutExpired:
                 return 124
 
-    def _disconnect(self) -> None:
+    def disconnect(self) -> None:
         # This fails if there is no connection, which is fine.
         subprocess.run(self._ssh("-O", "exit"), capture_output=True, check=False)
 
+
+class HostSet:
+    """A set of hosts that `hosts up` left running.
+
+    This object holds the set's lock, so `hosts down` and `hosts ssh` skip the set. It also removes the set's `kept`
+    marker, so if this process is killed, the next run that takes the set's number cleans up.
+    """
+
+    def __init__(self, program: Path, directory: Path) -> None:
+        self.program = program
+        self.directory = directory
+        self._marker = directory / "kept"
+        if not self._marker.is_file():
+            raise HostError(f"{directory} is not a kept set of test hosts")
+        self._lock = os.open(directory.with_suffix(".lock"), os.O_WRONLY)
+        fcntl.flock(self._lock, fcntl.LOCK_EX)
+        self._checkout = self._marker.read_text()
+        self._marker.unlink()
+        self.hosts = [Host(directory, f"node-{index}") for index, _ in enumerate(directory.glob("node-*/root"))]
+
+    @classmethod
+    def boot(cls, program: Path, count: int, packages: str) -> HostSet:
+        output = call([str(program), "up", str(count), *(["--packages", packages] if packages else [])])
+        inventory = re.search(r"^inventory file: (.+)$", output, re.MULTILINE)
+        if not inventory:
+            raise HostError(f"`hosts up` did not print the path of its inventory: {output}")
+        return cls(program, Path(inventory[1]).parent)
+
+    def _disconnect(self) -> None:
+        for host in self.hosts:
+            host.disconnect()
+
     def keep(self) -> None:
-        """Leave the host running after this process exits."""
+        """Leave the hosts running after this process exits."""
         self._disconnect()
         self._marker.write_text(self._checkout)
         os.close(self._lock)
@@ -108,7 +126,7 @@ class Host:
             Path(cache, "run").mkdir()
             Path(cache, "run", self.directory.name).symlink_to(self.directory)
             call([str(self.program), "down"], {**os.environ, "ENGINE_TEST_CACHE": cache})
-        if self.root.exists():
+        if any(host.root.exists() for host in self.hosts):
             raise HostError(f"{self.program} did not remove {self.directory}; was it built in another checkout?")
         shutil.rmtree(self.directory)
         os.close(self._lock)

@@ -29,13 +29,12 @@ from typing import Any, Iterator
 # Keep the checkout free of __pycache__ directories.
 sys.dont_write_bytecode = True
 
-import apt_proxy
 from agreement import Verdict, judge
-from disposable_host import Host, HostError, call
+from disposable_host import Host, HostError, HostSet, call
+from fleet import PROJECT_DIR, connect_to_mirror, install_programs
+from options import default_bin_dir
 from snapshot import WORK_DIR
-from verify import APT_PROXY_PORT, default_bin_dir
 
-PROJECT_DIR = f"{WORK_DIR}/project"
 HOST_PACKAGES = "git,python3"
 TIMEOUT_SECONDS = 600
 REQUIRED_PERCENT = 90
@@ -98,18 +97,15 @@ def create_project(project: Path, clone: Path, role: Role, commit: str) -> None:
 @contextlib.contextmanager
 def fresh_host(args: argparse.Namespace) -> Iterator[Host]:
     """Boot a host that has both builds of engine and access to the Debian mirror."""
-    host = Host.boot(args.hosts_program, HOST_PACKAGES)
+    host_set = HostSet.boot(args.hosts_program, 1, HOST_PACKAGES)
     try:
-        for name, source in (("bin", args.bin), ("live-bin", args.live_bin)):
-            target = host.root / WORK_DIR[1:] / name
-            target.mkdir(parents=True)
-            for program in [source / "engine", *source.glob("engine-*agent")]:
-                shutil.copy(program, target)
-        host.connect(APT_PROXY_PORT, apt_proxy.start((host.root / "etc/apt/sources.list").read_text()))
-        (host.root / "etc/apt/apt.conf.d/00engine-verify").write_text(f'Acquire::http::Proxy "http://127.0.0.1:{APT_PROXY_PORT}";\n')
+        host = host_set.hosts[0]
+        install_programs(host, args.bin, "bin")
+        install_programs(host, args.live_bin, "live-bin")
+        connect_to_mirror(host)
         yield host
     finally:
-        host.remove()
+        host_set.remove()
 
 
 class Replay:

@@ -18,9 +18,11 @@ IGNORED = re.compile(
     "/proc|/sys|/dev|/run|/tmp|/var/tmp|/var/log|/var/cache"
     "|/var/lib/apt/(lists|periodic)|/var/lib/dpkg/lock(-frontend)?|/var/lib/sudo"
     "|/var/lib/systemd/(timers|timesync|random-seed)|/.*/__pycache__"
-    f"|{WORK_DIR}|/var/lib/engine|(/root|/home/[^/]+)/(.cache/engine|.ansible)"
+    f"|{WORK_DIR}|/var/lib/engine|(/root|/home/[^/]+)/(.cache/engine|.local/state/engine|.ansible)"
     ")(/|$)"
 )
+# engine creates these directories for its own files.
+STATE_PARENTS = re.compile(r"/home/[^/]+/(\.cache|\.local|\.local/state)")
 MAX_HASHED_BYTES = 1 << 20
 MAX_SYMLINKS = 40
 TYPES = {stat.S_IFREG: "file", stat.S_IFDIR: "directory", stat.S_IFLNK: "link"}
@@ -109,6 +111,8 @@ def changed_paths(before: Snapshot, after: Snapshot) -> dict[str, str]:
     changes = {}
     for path in sorted(before.nodes.keys() | after.nodes.keys()):
         old, new = before.nodes.get(path), after.nodes.get(path)
+        if old is None and STATE_PARENTS.fullmatch(path):
+            continue
         if old is None:
             changes[path] = "created"
         elif new is None:
