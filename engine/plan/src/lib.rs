@@ -14,6 +14,7 @@ mod conflicts;
 pub mod event;
 mod exposed_secrets;
 pub mod fingerprint;
+mod hidden_metadata;
 mod loop_rows;
 mod record;
 pub mod rules;
@@ -250,7 +251,7 @@ pub struct Totals {
     pub delete: usize,
     /// Commands to run, whose effects are unknown.
     pub run: usize,
-    /// Tasks that depend on values known only after apply.
+    /// Resources and commands that are known only after apply. A task that names none counts as one.
     pub unknown: usize,
     /// Tasks that failed while planning.
     pub failed: usize,
@@ -267,19 +268,11 @@ impl Totals {
             _ => self.failed += usize::from(row.failed),
         }
         if row.is_unknown() {
-            self.unknown += 1;
+            self.unknown += row.requested_entries().count().max(1);
             return;
         }
-        let mut last: Option<&PlannedChange> = None;
-        for change in &row.changes {
-            // A service that is enabled and started is one resource.
-            let is_same = |last: &PlannedChange| {
-                (last.action, &last.kind, &last.name) == (change.action, &change.kind, &change.name)
-            };
-            if last.replace(change).is_some_and(is_same) && change.action != Action::Run {
-                continue;
-            }
-            match change.action {
+        for entry in row.entries() {
+            match entry[0].action {
                 Action::Create => self.create += 1,
                 Action::Update => self.update += 1,
                 Action::Delete => self.delete += 1,
@@ -374,6 +367,20 @@ impl Plan {
 }
 
 impl PlannedResult {
+    /// Returns the changes by entry: a command, or adjacent changes to one resource. A service that
+    /// is enabled and started is one entry.
+    fn entries(&self) -> impl Iterator<Item = &[PlannedChange]> {
+        self.changes.chunk_by(|a, b| {
+            a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name)
+        })
+    }
+
+    /// Returns the changes by entry, without the package dependencies that a plan does not list.
+    #[doc(hidden)]
+    pub fn requested_entries(&self) -> impl Iterator<Item = &[PlannedChange]> {
+        self.entries().filter(|entry| !entry[0].needed || entry[0].action == Action::Delete)
+    }
+
     /// Returns the machine that the result of `host` changes: its delegate, or else `host`.
     #[doc(hidden)]
     pub fn machine<'a>(&'a self, host: &'a str) -> &'a str {

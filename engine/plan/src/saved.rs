@@ -400,6 +400,7 @@ impl SavedPlan {
     /// is a new plan from this clone. Strings that also appear in it are left unchanged.
     pub fn relocated_to_clone(&self, current: &Plan) -> Plan {
         let mut plan = crate::exposed_secrets::redact(self.plan.clone(), current, &self.key);
+        crate::hidden_metadata::reveal(&mut plan, current, &self.key);
         // Earlier releases saved the private keys in command lines.
         let tasks = plan.plays.iter_mut().flat_map(|play| &mut play.tasks);
         for change in

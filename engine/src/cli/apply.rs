@@ -211,7 +211,7 @@ impl Apply {
             let ((plan, unreported, annotations), run) =
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
                     let condensed_plan = without_repeated_failures(&plan);
-                    let style = Style::stdout(session.verbosity > 0);
+                    let style = Style::stdout(session.verbosity > 0 || self.diff);
                     print(&text::render_with_style(
                         condensed_plan.as_ref().unwrap_or(&plan),
                         style,

@@ -59,7 +59,7 @@ pub(super) struct Diff {
     /// Exit with code 2 if the revisions differ, and 0 if they do not
     #[arg(long)]
     detailed_exitcode: bool,
-    /// Also show context lines in diffs
+    /// Also show context lines in diffs, and all lines of long new files
     #[arg(short = 'D', long)]
     diff: bool,
     #[command(flatten, next_help_heading = "Inventory and vault options")]

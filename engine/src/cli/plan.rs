@@ -44,7 +44,7 @@ pub(super) struct Plan {
     /// Exit with code 2 if changes are pending, and 0 if there are none
     #[arg(long)]
     detailed_exitcode: bool,
-    /// Also show context lines in diffs, and packages installed as dependencies
+    /// Also show context lines in diffs, all lines of long new files, and package dependencies
     #[arg(short = 'D', long)]
     diff: bool,
     /// Save the plan to a file; `engine apply FILE` then applies exactly this plan

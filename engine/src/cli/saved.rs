@@ -32,7 +32,7 @@ pub(super) struct Show {
     /// Plan file written by `engine plan --out`
     #[arg(value_name = "PLAN")]
     path: PathBuf,
-    /// Also show context lines in diffs, and packages installed as dependencies
+    /// Also show context lines in diffs, all lines of long new files, and package dependencies
     #[arg(short = 'v', long = "verbose")]
     verbose: bool,
     #[command(flatten, next_help_heading = "Output options")]

@@ -30,7 +30,9 @@ fn plan(scenario: &Path) -> String {
     let printed =
         String::from_utf8_lossy(&output.stdout).replace(&root.path().display().to_string(), "ROOT");
     let lines = printed.lines().filter(|line| {
-        line.starts_with("  ") && !line.starts_with("      ") || line.starts_with("Plan:")
+        line.starts_with("  ") && !line.starts_with("      ")
+            || line.starts_with("      ? ")
+            || line.starts_with("Plan:")
     });
     let lines: Vec<&str> = lines.map(str::trim).collect();
     format!("exit {}\n{}\n", output.status.code().unwrap(), lines.join("\n"))

@@ -1,6 +1,7 @@
 //! Plans show files that contain secrets with only the secret-derived text redacted.
 
 use crate::support::launcher;
+use crate::support::project::Project;
 use std::path::Path;
 
 const SITE: &str = r#"
@@ -112,4 +113,58 @@ fn a_failed_lookup_warns_without_revealing_its_arguments() {
     let output = engine(directory.path(), "Canary-47", 0, &["apply", "--yes", "site.yaml"]);
     assert!(output.contains("the lookup `file` failed"), "{output}");
     assert!(!output.contains("`template`"), "{output}");
+}
+
+const NO_LOG_TASKS: &str = r#"
+    - file: {path: private, state: directory, mode: "u=rwx,g=,o="}
+      no_log: true
+    - copy: {dest: "{{ item }}", content: "canary of {{ item }}", mode: "0640"}
+      loop: [one, two]
+      no_log: true
+    - copy: {dest: "{{ item }}", content: "{{ 'canary' if item == 'hidden' else 'x' }}", mode: "0604"}
+      loop: [hidden, open]
+      no_log: "{{ item == 'hidden' }}"
+"#;
+
+#[test]
+fn no_log_shows_modes_and_its_plan_applies() {
+    let project = Project::with_tasks(NO_LOG_TASKS);
+    let plan = project.run(0, "plan --out plan.json");
+    assert!(plan.contains("private  mode 0700, owner "), "{plan}");
+    assert!(plan.contains(r#"two  content "(sensitive)", mode 0640, owner "#), "{plan}");
+    let applied = project.run(0, "apply -v --diff plan.json");
+    assert!(!format!("{plan}{applied}{:?}", project.lines("plan.json")).contains("canary"));
+    assert_eq!(project.lines("hidden"), ["canary"]);
+}
+
+/// Hides every value in a saved plan and drops its digest, as in a plan of an early release.
+fn hide_all_values(project: &Project) {
+    fn hide(json: &mut serde_json::Value) {
+        match json {
+            serde_json::Value::Object(field) if field.contains_key("seal") => {
+                field.extend(["before", "after"].map(|side| (side.into(), "(sensitive)".into())));
+            }
+            serde_json::Value::Object(object) => object.values_mut().for_each(hide),
+            serde_json::Value::Array(items) => items.iter_mut().for_each(hide),
+            _ => {}
+        }
+    }
+    let mut plan: serde_json::Value =
+        serde_json::from_str(&project.lines("plan.json").concat()).unwrap();
+    hide(&mut plan["plays"]);
+    plan.as_object_mut().unwrap().remove("digest");
+    project.write("plan.json", plan.to_string());
+}
+
+#[test]
+fn a_plan_that_hides_modes_applies_only_under_no_log() {
+    for (no_log, code) in [(true, 0), (false, 5)] {
+        let project = Project::with_tasks(&format!(
+            "\n    - copy: {{dest: key, content: x, mode: '0640'}}\n      no_log: {no_log}\n"
+        ));
+        project.run(0, "plan --out plan.json");
+        hide_all_values(&project);
+        project.run(code, "apply plan.json");
+        assert_eq!(project.path("key").exists(), no_log);
+    }
 }

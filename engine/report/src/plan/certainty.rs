@@ -5,21 +5,24 @@
 
 use super::outline::TaskLabel;
 use indexmap::IndexMap;
-use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
-use protocol::change::Action;
+use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask, Totals};
+use protocol::change::{Action, PartialContent};
 use protocol::model::kind::Kind;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::collections::HashMap;
 
 /// The maximum number of tasks listed as causes.
 const MAX_LISTED_CAUSES: usize = 5;
 
-/// How much of a plan is certain.
+/// How much of a plan is certain. Package dependencies are not counted.
 pub(crate) struct Certainty<'a> {
     /// The numbers of known and unknown entries.
     known: usize,
     unknown: usize,
     /// Entries whose result is known, but which an earlier task may have made unnecessary.
     tentative: usize,
+    /// The other entries that will happen, but with a value that is known only after apply.
+    partly_known: usize,
     /// The tasks that cause unknown entries, with their counts, in descending order.
     causes: Vec<(TaskLabel<'a>, usize)>,
     /// The cause of each unknown row (a task's result on one host), keyed by its memory address.
@@ -45,7 +48,9 @@ impl<'a> Certainty<'a> {
                     task_label
                 };
                 if row.is_unknown() {
-                    *counts.entry(cause).or_default() += 1;
+                    let mut totals = Totals::default();
+                    totals.add_result(row);
+                    *counts.entry(cause).or_default() += totals.unknown;
                     cause_by_row.insert(std::ptr::from_ref(row), cause);
                 }
                 earlier_effects.add(task, row, cause);
@@ -53,12 +58,21 @@ impl<'a> Certainty<'a> {
         }
         let mut causes: Vec<_> = counts.into_iter().collect();
         causes.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        let totals = plan.totals();
         let rows =
             plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
-        let tentative: usize = rows.filter(|row| !row.is_unknown()).map(count_tentative).sum();
-        let known = totals.create + totals.update + totals.delete + totals.run - tentative;
-        Certainty { known, unknown: totals.unknown, tentative, causes, cause_by_row }
+        let (mut known, mut tentative, mut partly_known) = (0, 0, 0);
+        for entry in rows.filter(|row| !row.is_unknown()).flat_map(PlannedResult::requested_entries)
+        {
+            if entry.iter().any(is_tentative) {
+                tentative += 1;
+            } else if entry.iter().any(has_unknown_value) {
+                partly_known += 1;
+            } else {
+                known += 1;
+            }
+        }
+        let unknown = plan.totals().unknown;
+        Certainty { known, unknown, tentative, partly_known, causes, cause_by_row }
     }
 
     /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is
@@ -77,8 +91,8 @@ impl<'a> Certainty<'a> {
         &self,
         format_task: impl Fn(TaskLabel<'a>) -> String,
     ) -> Option<(String, Vec<String>)> {
-        let Certainty { known, unknown, tentative, causes, .. } = self;
-        let total = known + unknown + tentative;
+        let Certainty { known, unknown, tentative, partly_known, causes, .. } = self;
+        let total = known + unknown + tentative + partly_known;
         let line = |(task, count): &(TaskLabel<'a>, usize)| {
             format!("{} causes {count} of {unknown} unknowns", format_task(*task))
         };
@@ -97,10 +111,15 @@ impl<'a> Certainty<'a> {
         } else {
             String::new()
         };
+        let incomplete = match partly_known {
+            0 => String::new(),
+            1 => "; 1 has an unknown value".to_owned(),
+            count => format!("; {count} have unknown values"),
+        };
         (*known < total).then(|| {
             (
                 format!(
-                    "{known} of {total} entries are certain ({} %){may_be_done}.",
+                    "{known} of {total} entries are certain ({} %){incomplete}{may_be_done}.",
                     known * 100 / total
                 ),
                 lines,
@@ -109,15 +128,18 @@ impl<'a> Certainty<'a> {
     }
 }
 
-/// Counts the entries of a row that carry a note that they may already be done. Consecutive changes
-/// to one resource are one entry, as in `Plan::totals`.
-fn count_tentative(row: &PlannedResult) -> usize {
-    let is_same_entry = |a: &PlannedChange, b: &PlannedChange| {
-        a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name)
+/// Returns true if a change carries a note that it may already be done.
+fn is_tentative(change: &PlannedChange) -> bool {
+    change.brought_by.is_some() || change.uncertainty_note().is_some()
+}
+
+/// Returns true if a part of a change's name or new values is known only after apply.
+fn has_unknown_value(change: &PlannedChange) -> bool {
+    let is_unknown = |field: &PlannedField| {
+        field.partial == Some(PartialContent::Gaps)
+            || field.after.to_json().to_string().contains(UNKNOWN_PLACEHOLDER)
     };
-    let is_tentative =
-        |change: &PlannedChange| change.brought_by.is_some() || change.uncertainty_note().is_some();
-    row.changes.chunk_by(is_same_entry).filter(|entry| entry.iter().any(is_tentative)).count()
+    change.name.contains(UNKNOWN_PLACEHOLDER) || change.notable_fields().any(is_unknown)
 }
 
 /// The registered results, packages and commands of a host's earlier tasks, each with the task that

@@ -4,12 +4,11 @@
 //! The format has no formal standard, so this uses only what Jenkins and GitLab read: `testsuites`,
 //! `testsuite`, and `testcase` with `failure`, `skipped` and `system-out`.
 
-use super::outline::format_machines;
+use super::outline::{self, format_machines};
 use super::overview::Overview;
 use plan::event::Status;
 use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedResult, UndeclaredResources};
-use protocol::change::Action;
 use std::fmt::Write;
 use terminal::escape::escape_xml;
 
@@ -108,7 +107,8 @@ fn testcase_body(row: &PlannedResult) -> String {
     if row.status == Status::Skipped {
         return "<skipped/>".into();
     }
-    let mut output_lines: Vec<String> = row.changes.iter().map(describe_change).collect();
+    let mut output_lines: Vec<String> =
+        row.changes.iter().map(|change| describe_change(change, row)).collect();
     if row.is_tolerated_failure() {
         output_lines.insert(0, reason.clone());
     }
@@ -123,14 +123,10 @@ fn testcase_body(row: &PlannedResult) -> String {
 }
 
 /// Describes a change as XML-escaped text, such as `create file /etc/motd`.
-fn describe_change(change: &PlannedChange) -> String {
-    let verb = match change.action {
-        Action::Create => "create",
-        Action::Update => "change",
-        Action::Delete => "remove",
-        Action::Run => "run",
-    };
-    escape_xml(&format!("{verb} {} {}", change.kind, change.name))
+fn describe_change(change: &PlannedChange, row: &PlannedResult) -> String {
+    let (qualifier, verb) =
+        (if row.is_unknown() { "may " } else { "" }, outline::verb(change.action));
+    escape_xml(&format!("{qualifier}{verb} {} {}", change.kind, change.name))
 }
 
 #[cfg(test)]
@@ -138,6 +134,7 @@ mod tests {
     use super::*;
     use plan::event::Changed;
     use plan::{PlannedPlay, PlannedTask};
+    use protocol::change::Action;
 
     #[test]
     fn a_plan_for_a_ci_system() {

@@ -4,16 +4,19 @@
 mod fit;
 mod head;
 
-use super::outline::{self, Entry, Group, Outline, RenderedPart, TaskLabel, TaskSummary};
+use super::new_content::{NewContent, ShownContents};
+use super::outline::{self, Entry, Group, Outline, Reason, RenderedPart, TaskLabel, TaskSummary};
 use super::overview::Overview;
+use super::rendered::{Block, Rendered};
 use super::text::format_hosts_abbreviated;
 use super::unreported;
 use crate::similar_messages::HOSTNAME_PLACEHOLDER;
-use fit::Section;
+use fit::{FOLD_END, FOLD_START, Section};
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use protocol::model::format1;
 use std::fmt::Write;
+use terminal::escape::escape_single_line;
 use terminal::escape::markdown::{code, escape_inline, escape_within_html, fenced_block};
 
 /// The first line of every rendered plan, used to find and replace an earlier comment.
@@ -31,7 +34,9 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     let (parts, unchanged_hosts) = outline.render_parts(overview, |task_summary, task, row| {
         render_task(&outline, task_summary, task, row)
     });
-    let sections: Vec<Section> = parts.iter().flat_map(render_part).collect();
+    let mut shown = ShownContents::default();
+    let sections: Vec<Section> =
+        parts.iter().flat_map(|part| render_part(part, &mut shown)).collect();
     let mut out = format!("{MARKER}\n### {}\n", overview.title());
     head::write(&mut out, overview, &outline, max_bytes);
 
@@ -64,7 +69,10 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
 }
 
 /// Renders one collapsed section for each set of hosts that shares changes.
-fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
+fn render_part<'c>(
+    (part, part_sections): &'c RenderedPart<'_>,
+    shown: &mut ShownContents<'c>,
+) -> Vec<Section> {
     let mut heading = part.heading.map(|text| format!("\n#### {text}\n")).unwrap_or_default();
     if part_sections.sections.is_empty() && part.heading.is_some() {
         heading.push_str("\nNone.\n");
@@ -72,11 +80,6 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
     }
     let mut sections = Vec::new();
     for section in &part_sections.sections {
-        let body: String = outline::group_by_heading(part_sections.entries_in(section))
-            .iter()
-            .enumerate()
-            .map(|(at, (group, summaries))| render_group(at, *group, summaries))
-            .collect();
         let hosts = &section.hosts;
         let (names, all_names) = (format_hosts_abbreviated(hosts), format_host_ranges(hosts));
         let list = if names == all_names {
@@ -90,6 +93,11 @@ fn render_part((part, part_sections): &RenderedPart<'_>) -> Vec<Section> {
             String::new()
         };
         let names = outline::format_machines(names, section.delegate);
+        let mut body = String::new();
+        let summaries = part_sections.entries_in(section);
+        for (at, group) in summaries.chunk_by(|a, b| a.group == b.group).enumerate() {
+            write_group(&mut body, at, group, |content| render_content(content, &names, shown));
+        }
         let title = format!("<b>{}</b>{count}", escape_within_html(&names));
         sections.push(Section { heading: std::mem::take(&mut heading), title, body, hosts: list });
     }
@@ -111,41 +119,64 @@ fn render_unchanged(hosts: &[&str], max_bytes: usize) -> String {
     }
 }
 
-/// Renders a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
-/// `at` is the group's index in its section.
-fn render_group(at: usize, group: Group<'_>, summaries: &[&TaskSummary<'_>]) -> String {
-    let mut heading = match group {
-        Group::Play if at == 0 => String::new(),
-        Group::Play => "**outside roles**".to_owned(),
-        Group::Role(role) => format!("**role {}**", escape_inline(role)),
-        Group::Undeclared => "**No longer declared:**".to_owned(),
-        Group::KnownAfterApply("", _) => "**Known after apply:**".to_owned(),
-        Group::KnownAfterApply(unknown_reason, None) => {
-            format!("**Known after apply:** {}", format_message(unknown_reason))
-        }
-        Group::KnownAfterApply(unknown_reason, Some(task)) => {
-            format!(
-                "**Known after apply:** {} — {}",
-                format_message(unknown_reason),
-                format_task_label(task)
-            )
-        }
+/// Appends adjacent tasks of one group under its heading. `at` is the group's index in its section.
+fn write_group<'c>(
+    out: &mut String,
+    at: usize,
+    summaries: &[&'c TaskSummary<'_>],
+    mut render_content: impl FnMut(&'c NewContent) -> String,
+) {
+    let heading = match summaries[0].group {
+        Group::Play if at == 0 => None,
+        Group::Play => Some("**outside roles**".to_owned()),
+        Group::Role(role) => Some(format!("**role {}**", escape_inline(role))),
+        Group::Undeclared => Some("**No longer declared:**".to_owned()),
     };
-    if matches!(group, Group::KnownAfterApply(..)) {
-        return summaries.iter().fold(heading + "\n", |out, summary| out + &summary.rendered)
-            + "\n";
-    }
-    let mut out = String::new();
-    for pieces in summaries.chunk_by(|summary, next| summary.task == next.task) {
-        if !heading.is_empty() {
-            // A hard line break keeps the heading in the same paragraph, so truncation cannot
-            // separate it from its resource.
-            let _ = writeln!(out, "{}\\", std::mem::take(&mut heading));
+    // A hard line break keeps the heading in the same paragraph, so truncation cannot separate it
+    // from its resource.
+    out.extend(heading.map(|heading| heading + "\\\n"));
+    let lists = summaries
+        .chunk_by(|a, b| a.unknown == b.unknown && (a.unknown.is_some() || a.task == b.task));
+    for list in lists {
+        let label = list[0].unknown.map_or_else(|| format_task_label(list[0].task), format_reason);
+        let _ = writeln!(out, "{label}");
+        for block in list.iter().copied().flat_map(|summary| &summary.rendered.blocks) {
+            match block {
+                Block::Text(text) => out.push_str(text),
+                Block::Content(content) => out.push_str(&render_content(content)),
+            }
         }
-        let rendered: String = pieces.iter().map(|piece| piece.rendered.as_str()).collect();
-        let _ = writeln!(out, "{}\n{rendered}", format_task_label(pieces[0].task));
+        out.push('\n');
     }
-    out
+}
+
+/// Formats the line above entries that are known only after apply.
+fn format_reason(Reason { text, cause }: Reason<'_>) -> String {
+    let mut line = "**Known after apply:**".to_owned();
+    if !text.is_empty() {
+        let _ = write!(line, " {}", format_message(text));
+        line.extend(cause.map(|task| format!(" — {}", format_task_label(task))));
+    }
+    line
+}
+
+/// Renders the content of a new file on `machines`: as a reference to an earlier file, or else as a
+/// diff, which is collapsed if it is long.
+fn render_content<'c>(
+    content: &'c NewContent,
+    machines: &str,
+    shown: &mut ShownContents<'c>,
+) -> String {
+    if let Some(original) = shown.find_or_add(content, machines) {
+        let mut file = code(original.path);
+        file.extend(original.machines.map(|names| format!(" on {}", escape_inline(names))));
+        return format!("  - {}\n", content.refer_to(&file));
+    }
+    let diff = fenced_block("diff", &content.lines);
+    if !content.is_long() {
+        return diff;
+    }
+    format!("{FOLD_START}{} lines</summary>\n\n{diff}{FOLD_END}", content.line_count())
 }
 
 /// Escapes one of engine's messages, and shows what it quotes in backticks as inline code.
@@ -184,8 +215,8 @@ fn render_task(
     task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
     row: &PlannedResult,
-) -> Vec<String> {
-    let (mut pieces, mut out) = (Vec::new(), String::new());
+) -> Vec<Rendered> {
+    let (mut pieces, mut out) = (Vec::new(), Rendered::default());
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_tolerated_failure() && !reason.is_empty() {
         let status_label = if row.failed { "failed" } else { "failed, and the playbook continues" };
@@ -237,25 +268,25 @@ fn render_task(
             pieces.push(std::mem::take(&mut out));
         }
     }
-    pieces.extend((!out.is_empty()).then_some(out));
+    pieces.extend((!out.blocks.is_empty()).then_some(out));
     pieces
 }
 
-/// Returns the bold verb for an action, or an empty string if the row is known only after apply.
-fn action_verb(action: Action, row: &PlannedResult) -> &'static str {
+/// Returns the bold verb for an action. If the row is known only after apply, `Run` may stand for any
+/// action, so it has no verb.
+fn action_verb(action: Action, row: &PlannedResult) -> String {
+    let verb = outline::verb(action);
     match action {
-        _ if row.is_unknown() => "",
-        Action::Create => "**create** ",
-        Action::Update => "**change** ",
-        Action::Delete => "**remove** ",
-        Action::Run => "**run** ",
+        _ if !row.is_unknown() => format!("**{verb}** "),
+        Action::Run => String::new(),
+        Action::Create | Action::Update | Action::Delete => format!("**may {verb}** "),
     }
 }
 
 /// Appends one change as a Markdown list item with its attributes and diffs. `suffix` is text for
 /// the end of its first line.
 fn write_resource(
-    out: &mut String,
+    out: &mut Rendered,
     outline: &Outline<'_>,
     change: &PlannedChange,
     row: &PlannedResult,
@@ -263,8 +294,16 @@ fn write_resource(
 ) {
     let (mut short_attributes, mut long_attributes, mut diffs) =
         (Vec::new(), String::new(), String::new());
+    let mut new_content = None;
     for field in change.notable_fields() {
-        if let Some(text) = outline::changed_lines(field) {
+        if let Some(content) = NewContent::of(change, field) {
+            new_content = Some(content);
+            continue;
+        }
+        if let Some(mut text) = outline::changed_lines(field) {
+            if outline::is_argument_diff(change, field) {
+                text.insert_str(0, &format!("{}:\n", escape_single_line(&field.name)));
+            }
             diffs.push_str(&fenced_block("diff", &text));
             continue;
         }
@@ -303,6 +342,7 @@ fn write_resource(
         action_verb(change.action, row),
         escape_inline(&change.kind)
     );
+    out.push_content(new_content);
 }
 
 /// Joins host names, collapsing consecutively numbered names into inventory ranges such as

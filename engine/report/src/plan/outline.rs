@@ -1,10 +1,12 @@
 //! The format-independent structure of a rendered plan. Hosts that share a change are grouped,
-//! changes are listed under their role and task, and results known only after apply are listed
-//! under their reason.
+//! and changes are listed in order under their role and task. Adjacent results that are known only
+//! after apply share their reason.
 
 use super::certainty::Certainty;
+use super::order::{self, Position};
 use super::overview::{Overview, Part};
-use crate::similar_messages::{normalize_for_grouping, replace_host_name};
+use super::rendered::Rendered;
+use crate::similar_messages::normalize_for_grouping;
 use host::files::content::desired::{AS_DECLARED, is_displayed_digest};
 use indexmap::{IndexMap, IndexSet};
 use plan::unified_diff::unified;
@@ -38,8 +40,19 @@ pub(crate) struct TaskSummary<'a> {
     pub(crate) delegate: Option<&'a str>,
     /// True if the task failed on the host.
     pub(crate) failed: bool,
+    /// Set if the result is known only after apply.
+    pub(crate) unknown: Option<Reason<'a>>,
     /// The rendered changes.
-    pub(crate) rendered: String,
+    pub(crate) rendered: Rendered,
+}
+
+/// Why a result is known only after apply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Reason<'a> {
+    /// May be empty.
+    pub(crate) text: &'a str,
+    /// The earlier task that causes it.
+    pub(crate) cause: Option<TaskLabel<'a>>,
 }
 
 /// A task's name and location, for display.
@@ -71,16 +84,16 @@ pub(crate) enum Group<'a> {
     Role(&'a str),
     /// Resources that the project no longer declares.
     Undeclared,
-    /// Tasks that are known only after apply: the reason, and the task that causes it.
-    KnownAfterApply(&'a str, Option<TaskLabel<'a>>),
 }
 
-/// A set of hosts, and the indices of the entries that exactly these hosts share.
+/// A set of hosts, and entries that exactly these hosts share.
+#[derive(Clone)]
 pub(crate) struct Section<'a> {
     pub(crate) hosts: Vec<&'a str>,
     /// The machine that the entries change, if the hosts delegate them.
     pub(crate) delegate: Option<&'a str>,
-    pub(crate) entry_indices: Vec<usize>,
+    /// The index of each entry, and its position on the first host.
+    pub(crate) entries: Vec<(usize, Position)>,
 }
 
 /// Names the machines that change: the formatted `hosts`, or else their delegate.
@@ -100,50 +113,56 @@ pub(crate) struct Sections<'a, T> {
 }
 
 impl<'a, T: Hash + Eq> Sections<'a, T> {
-    /// Groups the entries of hosts into sections, one for each set of hosts that shares entries.
-    /// Hosts without entries go to `unchanged_hosts`.
-    pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
+    /// Groups the entries of hosts into sections, for each set of hosts that shares entries and each
+    /// delegate. Hosts without entries go to `unchanged_hosts`.
+    pub(crate) fn of(
+        hosts: impl IntoIterator<Item = (&'a str, Vec<(T, Position)>)>,
+        delegate_of: impl Fn(&T) -> Option<&'a str>,
+    ) -> Sections<'a, T> {
         let (mut unique_entries, mut unchanged_hosts) = (IndexSet::new(), Vec::new());
-        let mut hosts_by_entry: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
+        let mut hosts_by_entry: IndexMap<(usize, usize), (Position, Vec<&str>)> = IndexMap::new();
         for (host, entries) in hosts {
             if entries.is_empty() {
                 unchanged_hosts.push(host);
             }
             // An entry that occurs twice on a host is listed twice.
             let mut occurrence_counts: HashMap<usize, usize> = HashMap::new();
-            for entry in entries {
+            for (entry, position) in entries {
                 let (number, _) = unique_entries.insert_full(entry);
                 let occurrence = occurrence_counts.entry(number).or_default();
-                hosts_by_entry.entry((number, *occurrence)).or_default().push(host);
+                let (_, sharing_hosts) =
+                    hosts_by_entry.entry((number, *occurrence)).or_insert((position, Vec::new()));
+                sharing_hosts.push(host);
                 *occurrence += 1;
             }
         }
-        let mut sections: IndexMap<Vec<&str>, Vec<usize>> = IndexMap::new();
-        hosts_by_entry
-            .into_iter()
-            .for_each(|((number, _), hosts)| sections.entry(hosts).or_default().push(number));
-        Sections {
-            unique_entries,
-            sections: sections
-                .into_iter()
-                .map(|(hosts, entry_indices)| Section { hosts, delegate: None, entry_indices })
-                .collect(),
-            unchanged_hosts,
+        let mut sections: IndexMap<Vec<&str>, Vec<(usize, Position)>> = IndexMap::new();
+        for ((number, _), (position, hosts)) in hosts_by_entry {
+            sections.entry(hosts).or_default().push((number, position));
         }
+        let sections = sections
+            .into_iter()
+            .map(|(hosts, entries)| Section { hosts, delegate: None, entries })
+            .collect();
+        let all =
+            Sections { unique_entries, sections, unchanged_hosts }.split_by_delegate(delegate_of);
+        Sections { sections: order::interleave(all.sections), ..all }
     }
 
     /// Moves the entries of each delegate to sections of their own.
-    pub(crate) fn split_by_delegate(mut self, delegate_of: impl Fn(&T) -> Option<&'a str>) -> Self {
-        for Section { hosts, entry_indices, .. } in std::mem::take(&mut self.sections) {
-            let mut by_delegate: IndexMap<Option<&str>, Vec<usize>> = IndexMap::new();
-            for index in entry_indices {
+    fn split_by_delegate(mut self, delegate_of: impl Fn(&T) -> Option<&'a str>) -> Self {
+        for Section { hosts, entries, .. } in std::mem::take(&mut self.sections) {
+            let mut by_delegate: IndexMap<Option<&str>, Vec<(usize, Position)>> = IndexMap::new();
+            for (index, position) in entries {
                 by_delegate
                     .entry(delegate_of(&self.unique_entries[index]))
                     .or_default()
-                    .push(index);
+                    .push((index, position));
             }
-            self.sections.extend(by_delegate.into_iter().map(|(delegate, entry_indices)| {
-                Section { hosts: hosts.clone(), delegate, entry_indices }
+            self.sections.extend(by_delegate.into_iter().map(|(delegate, entries)| Section {
+                hosts: hosts.clone(),
+                delegate,
+                entries,
             }));
         }
         let delegates: IndexSet<&str> =
@@ -155,9 +174,9 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
     /// Returns the entries of a section, in order.
     pub(crate) fn entries_in(&self, section: &Section<'_>) -> Vec<&T> {
         section
-            .entry_indices
+            .entries
             .iter()
-            .filter_map(|number| self.unique_entries.get_index(*number))
+            .filter_map(|(number, _)| self.unique_entries.get_index(*number))
             .collect()
     }
 }
@@ -228,15 +247,15 @@ impl<'a> Outline<'a> {
     pub(crate) fn render_parts(
         &self,
         overview: &Overview<'_>,
-        render: impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<String>,
+        render: impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<Rendered>,
     ) -> (Vec<RenderedPart<'a>>, Vec<&'a str>) {
         let mut parts = Vec::new();
         for part in overview.parts() {
             let summarize =
                 |host: &'a str| (host, self.summarize_host(host, overview, part, &render));
             let hosts = self.plan.hosts().into_iter().map(summarize);
-            let sections = Sections::of(generalize_host_names(hosts));
-            parts.push((part, sections.split_by_delegate(|summary| summary.delegate)));
+            let sections = Sections::of(generalize_host_names(hosts), |summary| summary.delegate);
+            parts.push((part, sections));
         }
         let unchanged = unchanged_in_all(parts.iter().map(|(_, sections)| sections));
         (parts, unchanged)
@@ -248,8 +267,8 @@ impl<'a> Outline<'a> {
         host: &str,
         overview: &Overview<'_>,
         part: Part,
-        render: &impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<String>,
-    ) -> Vec<TaskSummary<'a>> {
+        render: &impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<Rendered>,
+    ) -> Vec<(TaskSummary<'a>, Position)> {
         let mut summaries = Vec::new();
         for (number, play) in self.plan.plays.iter().enumerate() {
             for (at, task) in play.tasks.iter().enumerate() {
@@ -264,10 +283,6 @@ impl<'a> Outline<'a> {
                 };
                 let label = self.task_label(task);
                 let group = match (play.undeclared, split_role(task).0) {
-                    _ if row.is_unknown() => Group::KnownAfterApply(
-                        split_reason(row.reason.as_deref().unwrap_or_default()).1,
-                        self.certainty.cause_of(label, row),
-                    ),
                     (true, _) => Group::Undeclared,
                     (false, Some(role)) => Group::Role(role),
                     (false, None) => Group::Play,
@@ -277,11 +292,17 @@ impl<'a> Outline<'a> {
                     task: label,
                     delegate: row.delegate.as_deref(),
                     failed: row.failed,
-                    rendered: String::new(),
+                    unknown: row.is_unknown().then(|| Reason {
+                        text: split_reason(row.reason.as_deref().unwrap_or_default()).1,
+                        cause: self.certainty.cause_of(label, row),
+                    }),
+                    rendered: Rendered::default(),
                 };
+                let position = Position::of((number, play), at, row);
                 let pieces = render(&summary, task, &selected).into_iter();
-                summaries
-                    .extend(pieces.map(|rendered| TaskSummary { rendered, ..summary.clone() }));
+                summaries.extend(
+                    pieces.map(|rendered| (TaskSummary { rendered, ..summary.clone() }, position)),
+                );
             }
         }
         summaries
@@ -307,8 +328,8 @@ type SummaryIndices = (usize, Option<usize>);
 /// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
 /// summary.
 fn generalize_host_names<'a>(
-    summaries_by_host: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>,
-) -> impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)> {
+    summaries_by_host: impl Iterator<Item = (&'a str, Vec<(TaskSummary<'a>, Position)>)>,
+) -> impl Iterator<Item = (&'a str, Vec<(TaskSummary<'a>, Position)>)> {
     // Store each summary once with its host count, since there may be thousands of hosts.
     let mut summary_counts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
     let mut intern = |summary: TaskSummary<'a>| {
@@ -320,16 +341,22 @@ fn generalize_host_names<'a>(
     let mut intern_both_forms = |host: &str, summary: TaskSummary<'a>| {
         // In failures, such as for unreachable hosts, IP addresses are normalised too.
         let rendered = if summary.failed {
-            Some(normalize_for_grouping(&summary.rendered, host))
+            Some(summary.rendered.map(|text| normalize_for_grouping(text, host)))
         } else {
-            replace_host_name(&summary.rendered, host)
+            summary.rendered.replace_host_name(host)
         };
         let generalized = rendered.map(|rendered| intern(TaskSummary { rendered, ..summary }));
         (intern(summary), generalized)
     };
-    let hosts: Vec<(&str, Vec<SummaryIndices>)> = summaries_by_host
+    let hosts: Vec<(&str, Vec<(SummaryIndices, Position)>)> = summaries_by_host
         .map(|(host, tasks)| {
-            (host, tasks.into_iter().map(|summary| intern_both_forms(host, summary)).collect())
+            (
+                host,
+                tasks
+                    .into_iter()
+                    .map(|(summary, at)| (intern_both_forms(host, summary), at))
+                    .collect(),
+            )
         })
         .collect();
     hosts.into_iter().map(move |(host, tasks)| {
@@ -342,33 +369,14 @@ fn generalize_host_names<'a>(
             host,
             tasks
                 .into_iter()
-                .filter_map(|task| {
-                    summary_counts.get_index(choose_index(task)).map(|(summary, _)| summary.clone())
+                .filter_map(|(task, at)| {
+                    summary_counts
+                        .get_index(choose_index(task))
+                        .map(|(summary, _)| (summary.clone(), at))
                 })
                 .collect(),
         )
     })
-}
-
-/// Groups task summaries under their headings: known ones in their order, then those known only
-/// after apply, by reason.
-pub(crate) fn group_by_heading<'t, 'a>(
-    summaries: Vec<&'t TaskSummary<'a>>,
-) -> Vec<(Group<'a>, Vec<&'t TaskSummary<'a>>)> {
-    let (unknown, known): (Vec<_>, Vec<_>) = summaries
-        .into_iter()
-        .partition(|summary| matches!(summary.group, Group::KnownAfterApply(..)));
-    let mut groups: Vec<(Group<'a>, Vec<&TaskSummary<'a>>)> = Vec::new();
-    for summary in known {
-        match groups.last_mut().filter(|(group, _)| *group == summary.group) {
-            Some((_, members)) => members.push(summary),
-            None => groups.push((summary.group, vec![summary])),
-        }
-    }
-    let mut reasons: IndexMap<Group<'a>, Vec<&TaskSummary<'a>>> = IndexMap::new();
-    unknown.into_iter().for_each(|summary| reasons.entry(summary.group).or_default().push(summary));
-    groups.extend(reasons);
-    groups
 }
 
 /// Splits a task's name into role and name. A name can itself contain a colon, so the prefix is
@@ -476,11 +484,27 @@ fn is_package_version_change(change: &PlannedChange) -> bool {
         && version()
 }
 
+/// Returns true if a field's diff needs the field's name above it. A task that the plan cannot
+/// simulate may have several multi-line arguments.
+pub(crate) fn is_argument_diff(change: &PlannedChange, field: &PlannedField) -> bool {
+    change.action == Action::Run && field.diff.is_some()
+}
+
 /// Returns the script of a `Run` change if it has several lines. No other name is rendered on
 /// multiple lines.
 pub(crate) fn multiline_script(change: &PlannedChange) -> Option<&str> {
     Some(change.name.as_str())
         .filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
+}
+
+/// Returns the verb with which reports name an action.
+pub(crate) fn verb(action: Action) -> &'static str {
+    match action {
+        Action::Create => "create",
+        Action::Update => "change",
+        Action::Delete => "remove",
+        Action::Run => "run",
+    }
 }
 
 /// Formats a package with its version.

@@ -1,6 +1,7 @@
 //! Lays out a resource's line and details in a text plan. Adjacent changes share a line if they
 //! differ only in name or affect the same resource.
 
+use super::new_content::NewContent;
 use super::outline;
 use plan::{PlannedChange, PlannedField};
 use protocol::change::Action;
@@ -27,6 +28,8 @@ pub(super) struct Attributes {
     pub(super) long: Vec<String>,
     /// Added and removed lines.
     pub(super) diff_lines: String,
+    /// The content of a new file, unless it is short enough for `diff_lines`.
+    pub(super) new_content: Option<NewContent>,
 }
 
 impl Attributes {
@@ -36,18 +39,22 @@ impl Attributes {
         let mut attributes = Attributes::default();
         for field in change.notable_fields() {
             let name = escape::escape_single_line(&field.name);
+            if let Some(content) = NewContent::of(change, field) {
+                attributes.new_content = Some(content);
+                continue;
+            }
             if let Some(text) = outline::changed_lines(field) {
-                match if shows_context {
+                let shortened = if shows_context {
                     None
                 } else {
                     shorten_content_diff(field, change.action, &text)
-                } {
-                    None => attributes.diff_lines.push_str(&text),
-                    Some((note, lines)) => {
-                        attributes.short.extend(note);
-                        attributes.diff_lines.push_str(&lines);
-                    }
+                };
+                let (note, lines) = shortened.unwrap_or((None, text));
+                if outline::is_argument_diff(change, field) && !lines.is_empty() {
+                    attributes.diff_lines.push_str(&format!("{name}:\n"));
                 }
+                attributes.short.extend(note);
+                attributes.diff_lines.push_str(&lines);
                 continue;
             }
             let value = match outline::format_values(change.action, field) {
@@ -98,6 +105,8 @@ pub(super) fn add_change<'a>(
         && (last.action, last.kind, &last.notes) == (change.action, change.kind.as_str(), &notes)
         && script.is_none()
         && last.script.is_none()
+        && last.attributes.new_content.is_none()
+        && attributes.new_content.is_none()
         && change.action != Action::Run
     {
         if last.names == [change.name.as_str()] {

@@ -1,8 +1,11 @@
 //! Renders a plan as text. Hosts with the same changes are grouped, and each change appears under
 //! its role, followed by its task.
 
+mod section;
+
 use super::outline::{Entry, Group, Outline, TaskLabel, TaskSummary};
 use super::overview::{Overview, UNDECLARED_HEADING};
+use super::rendered::Rendered;
 use super::resource::{self, ResourceLine};
 use super::rolling_update::Rollout;
 use super::wrapping::WrappedLine;
@@ -12,6 +15,8 @@ use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use protocol::model::format1;
+use protocol::model::kind::Kind;
+use section::SectionWriter;
 use std::fmt::Write;
 use terminal::paint::{Paint, terminal_width};
 use terminal::plural::pluralize;
@@ -29,6 +34,8 @@ const ABBREVIATED_HOSTS: usize = 2;
 const DEFAULT_WIDTH: usize = 120;
 /// The extra indentation of a change's details.
 const DETAIL_INDENT: usize = 4;
+/// The extra indentation of the entries under a role or a reason.
+const HEADING_INDENT: usize = 2;
 
 /// Options for rendering a plan.
 #[derive(Debug, Clone, Copy)]
@@ -37,7 +44,7 @@ pub struct Style {
     pub paint: Paint,
     /// The width at which lines with several items wrap. Other lines are not wrapped.
     pub width: usize,
-    /// If true, also shows diff context lines and package dependencies.
+    /// If true, also shows diff context lines, package dependencies and all lines of new files.
     pub all: bool,
 }
 
@@ -52,9 +59,16 @@ impl Style {
     }
 }
 
-/// Renders a plan as text, ending with its summary.
+/// Whether long new files are folded. They are only if an option can unfold them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LongFiles {
+    Folded,
+    Complete,
+}
+
+/// Renders a plan as text, ending with its summary. New files are not folded.
 pub fn render(plan: &Plan, paint: Paint) -> String {
-    render_with_style(plan, Style::of(paint))
+    render_report(&Overview::of_plan(plan), Style::of(paint), LongFiles::Complete)
 }
 
 /// Renders a plan as text in the given style: changes, `serial` batches, summary, resources that
@@ -66,9 +80,13 @@ pub fn render_with_style(plan: &Plan, style: Style) -> String {
 /// Renders a plan as `render_with_style` does, with drift listed separately, and with its base and
 /// snapshot.
 pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
+    render_report(overview, style, if style.all { LongFiles::Complete } else { LongFiles::Folded })
+}
+
+fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -> String {
     let (plan, paint) = (overview.plan, style.paint);
     let outline = Outline::of(plan);
-    let mut out = render_changes(overview, &outline, style);
+    let mut out = render_changes(overview, &outline, style, long_files);
     for rollout in rolling_update::find_rollouts(plan) {
         write_prose(&mut out, &paint.bold(&escape::escape_single_line(&rollout.title())));
         let Rollout { waves, stop_rule, .. } = rollout;
@@ -122,39 +140,41 @@ pub fn render_verdicts(verdicts: &[Verdict], paint: Paint) -> String {
 
 /// Renders the changes by host, without the summary.
 pub fn render_changes_only(plan: &Plan, paint: Paint) -> String {
-    render_changes(&Overview::of_plan(plan), &Outline::of(plan), Style::of(paint))
+    render_changes(
+        &Overview::of_plan(plan),
+        &Outline::of(plan),
+        Style::of(paint),
+        LongFiles::Complete,
+    )
 }
 
 /// Renders the changes that hosts report, like `render_changes_only` but with full task locations,
 /// because the tasks may belong to several projects.
 pub fn render_reported_changes(plan: &Plan, paint: Paint) -> String {
-    render_changes(&Overview::of_plan(plan), &Outline::for_several_projects(plan), Style::of(paint))
+    let outline = Outline::for_several_projects(plan);
+    render_changes(&Overview::of_plan(plan), &outline, Style::of(paint), LongFiles::Complete)
 }
 
 /// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
 /// without changes.
-fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) -> String {
+fn render_changes(
+    overview: &Overview<'_>,
+    outline: &Outline<'_>,
+    style: Style,
+    long_files: LongFiles,
+) -> String {
     let (parts, unchanged_hosts) = outline.render_parts(overview, |task_summary, task, row| {
         vec![render_task(outline, task_summary, task, row, style)]
     });
     let mut out = String::new();
+    let mut writer = SectionWriter::new(style, long_files);
     for (part, part_sections) in &parts {
         if let Some(heading) = part.heading {
             let none_suffix = if part_sections.sections.is_empty() { " none" } else { "" };
             let _ = writeln!(out, "{}{none_suffix}\n", style.paint.bold(&format!("{heading}:")));
         }
         for section in &part_sections.sections {
-            let title = outline::format_machines(format_hosts(&section.hosts), section.delegate);
-            write_prose(&mut out, &style.paint.bold(&title));
-            for (at, (group, summaries)) in
-                outline::group_by_heading(part_sections.entries_in(section)).into_iter().enumerate()
-            {
-                if at > 0 {
-                    out.push('\n');
-                }
-                write_group(&mut out, group, &summaries, style);
-            }
-            out.push('\n');
+            writer.write(&mut out, section, &part_sections.entries_in(section));
         }
     }
     for (hosts, resources) in &overview.undeclared_by_hosts() {
@@ -169,10 +189,15 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
     let placeholder_note = out
         .contains(HOSTNAME_PLACEHOLDER)
         .then(|| format!("{HOSTNAME_PLACEHOLDER} stands for the name of each host"));
-    for note in placeholder_note.iter().cloned().chain(outline.footnotes()) {
-        write_prose(&mut out, &style.paint.dim(&escape::escape_single_line(&note)));
+    let option = if overview.annotations.is_diff { "--diff" } else { "-v" };
+    let folding_note =
+        writer.has_folded.then(|| format!("Long new files are folded; {option} shows all lines"));
+    let notes: Vec<String> =
+        placeholder_note.into_iter().chain(outline.footnotes()).chain(folding_note).collect();
+    for note in &notes {
+        write_prose(&mut out, &style.paint.dim(&escape::escape_single_line(note)));
     }
-    if placeholder_note.is_some() || outline.footnotes().next().is_some() {
+    if !notes.is_empty() {
         out.push('\n');
     }
     if !unchanged_hosts.is_empty() {
@@ -184,38 +209,8 @@ fn render_changes(overview: &Overview<'_>, outline: &Outline<'_>, style: Style) 
 }
 
 /// Appends a line that is wrapped only on a terminal.
-fn write_prose(out: &mut String, line: &str) {
-    out.push_str(&wrap::for_stdout(line));
-    out.push('\n');
-}
-
-/// Appends a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
-fn write_group(out: &mut String, group: Group<'_>, summaries: &[&TaskSummary<'_>], style: Style) {
-    let paint = style.paint;
-    let heading = match group {
-        Group::Play => "",
-        Group::Role(role) => &format!("role {}", escape::escape_single_line(role)),
-        Group::Undeclared => "no longer declared:",
-        Group::KnownAfterApply(..) => "known after apply",
-    };
-    let mut line =
-        WrappedLine::new(2, heading, |text| paint.bold(text), 2 + DETAIL_INDENT, style.width);
-    if let Group::KnownAfterApply(reason, cause) = group {
-        if !reason.is_empty() {
-            line.add_sentence(" ", &format!("({})", escape::escape_single_line(reason)), |text| {
-                paint.bold(text)
-            });
-        }
-        if let Some(task) = cause {
-            line.add_sentence("  ", &task_comment(task), |text| paint.dim(text));
-        }
-    }
-    if !heading.is_empty() {
-        out.push_str(&line.finish());
-    }
-    for summary in summaries {
-        out.push_str(&summary.rendered);
-    }
+fn write_prose(out: &mut impl Write, line: &str) {
+    let _ = writeln!(out, "{}", wrap::for_stdout(line));
 }
 
 /// Formats the trailing comment `# <task> (<file:line>)`.
@@ -229,7 +224,12 @@ fn task_comment(task: TaskLabel<'_>) -> String {
 
 /// Returns the indentation of a group's changes, which is larger under a heading.
 fn group_margin(group: Group<'_>) -> usize {
-    if matches!(group, Group::Play) { 2 } else { 4 }
+    if group == Group::Play { HEADING_INDENT } else { 2 * HEADING_INDENT }
+}
+
+/// Returns the indentation of a task's changes, which is larger under a reason.
+fn task_margin(summary: &TaskSummary<'_>) -> usize {
+    group_margin(summary.group) + summary.unknown.map_or(0, |_| HEADING_INDENT)
 }
 
 /// Formats host names for display: a short list in full, and a long one as inventory ranges.
@@ -296,7 +296,7 @@ pub fn summary(plan: &Plan) -> String {
 /// Writes a task's changes on one host.
 struct Writer<'a> {
     outline: &'a Outline<'a>,
-    out: String,
+    out: Rendered,
     row: &'a PlannedResult,
     margin: usize,
     style: Style,
@@ -311,13 +311,13 @@ fn render_task<'a>(
     task: &PlannedTask,
     row: &'a PlannedResult,
     style: Style,
-) -> String {
+) -> Rendered {
     let pending_comment = Some(task_comment(task_summary.task));
     let mut writer = Writer {
         outline,
-        out: String::new(),
+        out: Rendered::default(),
         row,
-        margin: group_margin(task_summary.group),
+        margin: task_margin(task_summary),
         style,
         pending_comment,
     };
@@ -382,24 +382,27 @@ impl Writer<'_> {
         }
     }
 
-    /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and
-    /// `subject`.
+    /// Starts a line with the action's coloured sign (`+`, `~`, `-` or `!`) and `subject`. If the
+    /// result is known only after apply, `?` precedes the sign, or replaces `!`.
     fn begin_line(&self, action: Action, subject: &str) -> WrappedLine {
         let paint = self.style.paint;
         let (sign, colour): (_, fn(Paint, &str) -> String) = match action {
-            _ if self.row.is_unknown() => ("?", Paint::cyan),
             Action::Create => ("+", Paint::green),
             Action::Update => ("~", Paint::yellow),
             Action::Delete => ("-", Paint::red),
             Action::Run => ("!", Paint::cyan),
         };
+        let is_unknown = self.row.is_unknown();
         let mut line = WrappedLine::new(
             self.margin,
-            sign,
-            |sign| colour(paint, sign),
+            if is_unknown { "?" } else { sign },
+            |first| if is_unknown { paint.cyan(first) } else { colour(paint, first) },
             self.margin + DETAIL_INDENT,
             self.style.width,
         );
+        if is_unknown && action != Action::Run {
+            line.add_painted(" ", sign, |sign| colour(paint, sign));
+        }
         line.add(" ", &escape::escape_single_line(subject.trim_end()));
         line
     }
@@ -436,7 +439,7 @@ impl Writer<'_> {
     /// footnote mark.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
         let will_run = change.action == Action::Run
-            && matches!(change.kind.as_str(), "command" | "module")
+            && matches!(Kind::of(&change.kind), Kind::Command | Kind::Module)
             && !self.row.is_unknown();
         let caveat = change.uncertainty_note().map(|caveat| format!("({caveat})"));
         will_run
@@ -475,6 +478,7 @@ impl Writer<'_> {
             self.style.paint,
             detail_indent,
         ));
+        self.out.push_content(resource_line.attributes.new_content);
     }
 }
 

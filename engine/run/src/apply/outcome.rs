@@ -4,6 +4,7 @@ pub(crate) mod action_result;
 pub(crate) mod diff;
 pub(crate) mod disclosure;
 pub(crate) mod hidden_names;
+pub(crate) mod no_log;
 pub(crate) mod output_limit;
 pub(crate) mod redacted_urls;
 
@@ -14,9 +15,9 @@ use language::unstable::url_passwords;
 use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
 use plan::calls::{Call, Grant};
+use no_log::hide_change;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
-use protocol::change::{Action, Change};
-use protocol::model::kind::Kind as ResourceKind;
+use protocol::change::Change;
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value, python_lines};
 use std::sync::Arc;
@@ -519,6 +520,16 @@ impl TaskOutcome {
         self.warnings.clear();
     }
 
+    /// Returns an item's changes for the loop's combined result. If that result is not hidden, only
+    /// secret values get the fingerprints with which an apply checks a hidden item.
+    pub(crate) fn into_loop_changes(mut self, is_loop_hidden: bool) -> Vec<Change> {
+        if self.hidden && !is_loop_hidden {
+            let fields = self.changes.iter_mut().flat_map(|change| &mut change.fields);
+            fields.for_each(|field| no_log::hide_field(field, Value::into_secret));
+        }
+        self.changes
+    }
+
     /// Builds the result for observers, with secrets redacted.
     pub(crate) fn to_task_result(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
         redacted_urls::without_url_passwords(self.with_marked_secrets_hidden(elapsed, item))
@@ -527,7 +538,8 @@ impl TaskOutcome {
     fn with_marked_secrets_hidden(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
         let hidden = self.hidden;
         if hidden {
-            self.changes.iter().for_each(hidden_names::redact_in_later_messages);
+            let commands = self.changes.iter().filter(|change| no_log::hides_name(change));
+            commands.for_each(hidden_names::redact_in_later_messages);
         }
         let redact_origin = |change: &Change| Change {
             brought_by: change.brought_by.as_deref().map(hidden_names::redact_hidden_names),
@@ -573,21 +585,4 @@ impl TaskOutcome {
             earlier: self.is_replayed,
         })
     }
-}
-
-/// Hides a change's values, and also its name if that is a command line.
-fn hide_change(change: &Change, hide: fn(Value) -> Value) -> Change {
-    let mut change = change.clone();
-    for field in &mut change.fields {
-        (field.before, field.after) =
-            (hide(std::mem::take(&mut field.before)), hide(std::mem::take(&mut field.after)));
-    }
-    // A command's name is its whole command line.
-    let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);
-    if ResourceKind::of(&change.kind) == ResourceKind::Command
-        || change.action == Action::Run && !is_path
-    {
-        change.name = REDACTED.into();
-    }
-    change
 }

@@ -3,6 +3,8 @@
 
 use super::timeline::TaskTimings;
 use crate::plan::markdown::format_host_ranges;
+use crate::plan::new_content::NewContent;
+use crate::plan::order::Position;
 use crate::plan::outline;
 use crate::plan::outline::{Outline, Sections, TaskLabel};
 use crate::plan::overview::Overview;
@@ -89,6 +91,10 @@ struct Line<'a> {
     task_index: usize,
     #[serde(rename = "a")]
     action: &'static str,
+    /// The action that a row known only after apply may take.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "c")]
+    possible_action: Option<&'static str>,
     #[serde(serialize_with = "serialize_escaped")]
     #[serde(rename = "k")]
     kind: &'a str,
@@ -132,6 +138,19 @@ struct Attribute<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "d")]
     diff_index: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "new")]
+    new_content: Option<ContentSummary>,
+}
+
+/// What the page needs to fold the content of a new file, or to refer to an earlier one.
+#[derive(Serialize)]
+struct ContentSummary {
+    lines: usize,
+    #[serde(rename = "long")]
+    is_long: bool,
+    #[serde(rename = "gaps")]
+    has_gaps: bool,
 }
 
 /// Serialises a single-line string with control and invisible characters escaped, which the page
@@ -180,7 +199,7 @@ fn build_data<'a>(
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
     let (mut rows, mut diffs) = (IndexSet::new(), IndexSet::new());
-    let mut rows_by_host: HashMap<(&str, bool), Vec<usize>> = HashMap::new();
+    let mut rows_by_host: HashMap<(&str, bool), Vec<(usize, Position)>> = HashMap::new();
     let mut delegates_by_row: HashMap<usize, &str> = HashMap::new();
     for (play_number, play) in plan.plays.iter().enumerate() {
         let first = tasks.len();
@@ -198,6 +217,7 @@ fn build_data<'a>(
             });
             for (host, row) in &task.hosts {
                 let lines = build_rows(number, task, row, outline, &mut diffs);
+                let position = Position::of((play_number, play), number - first, row);
                 // The lines of the changes come last.
                 let first_change = lines.len().saturating_sub(row.changes.len());
                 for (index, line) in lines.into_iter().enumerate() {
@@ -207,7 +227,7 @@ fn build_data<'a>(
                     let (at, _) =
                         rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
                     delegates_by_row.extend(row.delegate.as_deref().map(|name| (at, name)));
-                    rows_by_host.entry((host.as_str(), is_drift)).or_default().push(at);
+                    rows_by_host.entry((host.as_str(), is_drift)).or_default().push((at, position));
                 }
             }
         }
@@ -219,11 +239,10 @@ fn build_data<'a>(
     }
     let (mut groups, mut sections_by_part) = (Vec::new(), Vec::new());
     for (number, part) in parts.iter().enumerate() {
-        let part_sections =
-            Sections::of(hosts.iter().map(|host| {
-                (*host, rows_by_host.remove(&(*host, part.is_drift)).unwrap_or_default())
-            }))
-            .split_by_delegate(|row| delegates_by_row.get(row).copied());
+        let host_rows = hosts
+            .iter()
+            .map(|host| (*host, rows_by_host.remove(&(*host, part.is_drift)).unwrap_or_default()));
+        let part_sections = Sections::of(host_rows, |row| delegates_by_row.get(row).copied());
         groups.extend(part_sections.sections.iter().map(|section| Group {
             part: number,
             title: outline::format_machines(
@@ -280,6 +299,7 @@ fn build_rows<'a>(
     let row_without_changes = |a| Line {
         task_index: task_number,
         action: a,
+        possible_action: None,
         kind: &task.module,
         name: subject(),
         script: None,
@@ -301,6 +321,8 @@ fn build_rows<'a>(
     let mut change_line = |change: &'a PlannedChange| Line {
         task_index: task_number,
         action: if row.is_unknown() { "unknown" } else { action_name(change.action) },
+        possible_action: (row.is_unknown() && change.action != Action::Run)
+            .then(|| action_name(change.action)),
         kind: &change.kind,
         name: Some(escape::escape_single_line(
             outline::multiline_script(change).map_or(&change.name, |_| ""),
@@ -318,7 +340,10 @@ fn build_rows<'a>(
         cause: cause(),
         is_dependency: change.needed,
         delegate: delegate(),
-        attributes: change.notable_fields().map(|field| build_attribute(field, diffs)).collect(),
+        attributes: change
+            .notable_fields()
+            .map(|field| build_attribute(change, field, diffs))
+            .collect(),
     };
     tolerated_failure.into_iter().chain(row.changes.iter().map(&mut change_line)).collect()
 }
@@ -326,6 +351,7 @@ fn build_rows<'a>(
 /// Converts a changed field for the page: its values before and after, or the index of its diff,
 /// which is added to `diffs`.
 fn build_attribute<'a>(
+    change: &PlannedChange,
     field: &'a PlannedField,
     diffs: &mut IndexSet<Cow<'a, str>>,
 ) -> Attribute<'a> {
@@ -337,11 +363,22 @@ fn build_attribute<'a>(
             before: None,
             after: None,
             diff_index: Some(diffs.insert_full(diff).0),
+            new_content: NewContent::of(change, field).map(|content| ContentSummary {
+                lines: content.line_count(),
+                is_long: content.is_long(),
+                has_gaps: content.has_gaps(),
+            }),
         },
         None => {
             let before =
                 if format1::is_unknown(&field.before) { None } else { value(&field.before) };
-            Attribute { name: &field.name, before, after: value(&field.after), diff_index: None }
+            Attribute {
+                name: &field.name,
+                before,
+                after: value(&field.after),
+                diff_index: None,
+                new_content: None,
+            }
         }
     }
 }

@@ -48,7 +48,7 @@
     for (const action of Object.keys(SIGNS)) {
       if (!counts[action]) continue;
       const part = make("span", action, `${SIGNS[action]}${counts[action]}`);
-      part.title = `${counts[action]} to ${WORDS[action]}`;
+      part.title = `${counts[action]} ${action === "unknown" || action === "failed" ? "" : "to "}${WORDS[action]}`;
       box.append(part);
     }
     return box;
@@ -105,7 +105,22 @@
     return box;
   };
 
-  const inside = (of) => {
+  // The action of a row, or the one that it may take.
+  const effect = (of) => of.c ?? of.a;
+  // A new file is collapsed if it is long, or if `original` is an earlier file with the same lines.
+  const content = (field, original) => {
+    const text = data.texts[field.d];
+    if (original === undefined && !field.new?.long) return [make("div", "quiet", field.n), diff(text)];
+    const label = original === undefined ? [`${field.n}: ${field.new.lines} lines`]
+      : field.new.gaps ? ["same lines as ", make("code", "", original), ", but hidden or unknown parts may differ"]
+      : ["same content as ", make("code", "", original)];
+    const fold = make("details", "fold", make("summary", "quiet", ...label));
+    const fill = () => { if (fold.open && fold.childElementCount === 1) fold.append(diff(text)); };
+    fold.addEventListener("toggle", fill);
+    if (view.texts && original === undefined) { fold.open = true; fill(); }
+    return [fold];
+  };
+  const inside = (of, original) => {
     const box = make("div", "inside");
     if (of.r && of.a !== "unknown") box.append(make("p", `reason ${of.a}`, of.r));
     if (of.s) box.append(make("pre", "script", of.s));
@@ -113,39 +128,42 @@
     for (const field of of.f ?? []) {
       if (field.d !== undefined) continue;
       const value = make("dd", "");
-      if (field.b !== undefined && (of.a === "update" || of.a === "unknown")) value.append(make("del", "", shown(field.b)), " → ", make("ins", "", shown(field.a)));
-      else if (of.a === "delete") value.append(make("del", "", shown(field.b)));
+      if (field.b !== undefined && effect(of) === "update") value.append(make("del", "", shown(field.b)), " → ", make("ins", "", shown(field.a)));
+      else if (effect(of) === "delete") value.append(make("del", "", shown(field.b)));
       else value.append(make("ins", "", shown(field.a)));
       list.append(make("dt", "", field.n), value);
     }
     if (list.childElementCount) box.append(list);
-    for (const field of of.f ?? []) if (field.d !== undefined) box.append(make("div", "quiet", field.n), diff(data.texts[field.d]));
+    for (const field of of.f ?? []) if (field.d !== undefined) box.append(...content(field, field.new && original));
     const from = task(of);
     box.append(make("p", "quiet", `${from.h ? "handler, " : ""}${from.m} at ${from.p}${of.w ? `, on ${of.w}` : ""}`));
     return box;
   };
-  const resource = (number, open) => {
-    const of = row(number);
+  const heading = (of, ...what) => {
     const sign = make("span", `sign ${of.a}`, SIGNS[of.a]);
     sign.title = WORDS[of.a];
-    const what = make("span", "what", make("span", "hidden", WORDS[of.a] + " "), of.k, " ", make("code", "", of.n ?? ""));
-    const item = make("details", "row", make("summary", "", sign, what));
-    // What is not known yet stands under its reason: its task is told behind it.
-    if (of.a === "unknown") item.firstChild.append(make("span", "from", task(of).n));
-    const fill = () => { if (item.open && item.childElementCount === 1) item.append(inside(of)); };
+    const possible = of.c ? [make("span", `may ${of.c}`, `may ${WORDS[of.c]}`), " "] : [];
+    const summary = make("summary", "", sign, make("span", "what", make("span", "hidden", WORDS[of.a] + " "), ...possible, ...what));
+    // The heading above an unknown row is its reason, so the row names its task.
+    if (of.a === "unknown") summary.append(make("span", "from", task(of).n));
+    return make("details", of.a === "unknown" ? "row uncertain" : "row", summary);
+  };
+  const resource = (number, open, original) => {
+    const of = row(number);
+    const item = heading(of, of.k, " ", make("code", "", of.n ?? ""));
+    const fill = () => { if (item.open && item.childElementCount === 1) item.append(inside(of, original)); };
     item.addEventListener("toggle", fill);
     item.again = () => { if (item.childElementCount > 1) { item.lastChild.remove(); fill(); } };
     if (open) { item.open = true; fill(); }
     return item;
   };
   // Packages that a task brings are one row, which tells all of them when it is opened.
-  const version = (of) => of.k === "package" && of.a === "create" && of.f?.length === 1 && of.f[0].n === "version";
+  const version = (of) => of.k === "package" && effect(of) === "create" && of.f?.length === 1 && of.f[0].n === "version";
   const packages = (numbers) => {
     const named = numbers.filter((number) => !row(number).x), needed = numbers.length - named.length;
     const list = named.map((number) => `${row(number).n} ${shown(row(number).f[0].a)}`).join(", ");
     const more = needed ? `, with ${needed} ${needed > 1 ? "dependencies" : "dependency"}` : "";
-    const sign = make("span", "sign create", "+");
-    const item = make("details", "row", make("summary", "", sign, make("span", "what", make("span", "hidden", "create "), "package ", make("code", "", list), more)));
+    const item = heading(row(numbers[0]), "package ", make("code", "", list), more);
     item.again = () => {};
     item.addEventListener("toggle", () => {
       if (item.childElementCount > 1) return;
@@ -155,30 +173,29 @@
     });
     return item;
   };
-  // Rows under their role and task, then what is not known yet under its reason: what makes each element.
+  // Returns a function for each element of a group: its rows in order, under their role, and their task or reason.
   const arranged = (numbers, open) => {
-    const parts = [], reasons = new Map();
+    const parts = [], originals = new Map();
     let part = "", last;
-    for (let i = 0; i < numbers.length; i++) {
-      const of = row(numbers[i]), from = task(of);
-      if (of.a === "unknown") {
-        const why = JSON.stringify([of.r ?? "", of.b ?? ""]);
-        if (!reasons.has(why)) reasons.set(why, []);
-        reasons.get(why).push(numbers[i]);
+    for (const number of numbers) {
+      const of = row(number), from = task(of), isUnknown = of.a === "unknown";
+      const under = from.u ? "no longer declared" : from.o ? `role ${from.o}` : "";
+      if (under !== part) { parts.push(() => make("h3", "part", under || "outside roles")); part = under; last = undefined; }
+      const key = isUnknown ? JSON.stringify([of.r, of.b]) : of.t;
+      if (key !== last) {
+        parts.push(isUnknown
+          ? () => make("h4", "task uncertain", make("span", "unknown", of.r ? "known after apply: " : "known after apply"), of.r ?? "", " ", make("span", "quiet", of.b ?? ""))
+          : () => make("h4", "task", from.n, " ", make("span", "quiet", from.p)));
+        last = key;
+      }
+      if (version(of)) {
+        const all = numbers.filter((other) => row(other).t === of.t && version(row(other)));
+        if (all[0] === number) parts.push(() => packages(all));
         continue;
       }
-      const under = from.u ? "no longer declared" : from.o ? `role ${from.o}` : "";
-      if (under !== part) { parts.push(() => make("h3", "part", under || "of no role")); part = under; last = undefined; }
-      if (of.t !== last) { parts.push(() => make("h4", "task", from.n, " ", make("span", "quiet", from.p))); last = of.t; }
-      if (version(of)) {
-        const all = numbers.filter((number) => row(number).t === of.t && version(row(number)));
-        if (all[0] === numbers[i]) parts.push(() => packages(all));
-      } else parts.push(() => resource(numbers[i], open));
-    }
-    for (const [key, all] of reasons) {
-      const [why, by] = JSON.parse(key);
-      parts.push(() => make("h3", "part", "known after apply: ", why, " ", make("span", "quiet", by)));
-      for (const number of all) parts.push(() => resource(number, open && !!(row(number).f || row(number).s)));
+      const text = of.f?.find((field) => field.new)?.d, original = originals.get(text);
+      if (text !== undefined && original === undefined) originals.set(text, of.n);
+      parts.push(() => resource(number, open && (!isUnknown || !!(of.f || of.s)), original));
     }
     return parts;
   };

@@ -12,6 +12,10 @@ const MAX_OMISSION_NOTE_BYTES: usize = 60;
 const MIN_FIRST_LINE_BYTES: usize = 160;
 /// If there is not enough room for all sections, the first ones get at least this much.
 const MIN_SECTION_BYTES: usize = 1000;
+/// The start of the line that opens a collapsed diff in a list item. A blank line follows that line.
+pub(super) const FOLD_START: &str = "  <details><summary>";
+/// The line that closes a collapsed diff.
+pub(super) const FOLD_END: &str = "  </details>\n";
 const SHORTENED_NOTE: &str =
     "\nShortened to fit the size limit. The HTML and JSON formats are complete.\n";
 
@@ -124,7 +128,7 @@ pub(super) fn join_items<T: AsRef<str>>(items: &[T], max_bytes: usize) -> String
 /// Shortens each code block and each long attribute value in a list to about `max_bytes`.
 pub(super) fn shorten_contents(list: &str, max_bytes: usize) -> String {
     let mut out = String::new();
-    let mut lines = list.split_inclusive('\n');
+    let mut lines = list.split_inclusive('\n').peekable();
     while let Some(line) = lines.next() {
         if line.starts_with("  ```") {
             // The block's own lines have only shorter runs of backticks.
@@ -132,6 +136,9 @@ pub(super) fn shorten_contents(list: &str, max_bytes: usize) -> String {
             let block: Vec<&str> =
                 lines.by_ref().take_while(|block_line| *block_line != closing).collect();
             write_block(&mut out, (line, closing.as_str()), &block, max_bytes);
+        } else if max_bytes == 0 && (line.starts_with(FOLD_START) || line == FOLD_END) {
+            // Nothing is left to collapse, and the blank line would look like the end of a resource.
+            lines.next_if(|next| line != FOLD_END && *next == "\n");
         } else if !line.starts_with("  - ") || line.len() <= max_bytes {
             out.push_str(line);
         } else if max_bytes > 0 {

@@ -1,6 +1,7 @@
 //! Tests for `outline.rs`.
 
 use super::*;
+use crate::plan::rendered::Block;
 
 fn change(
     action: Action,
@@ -108,14 +109,19 @@ fn packages_installed_together_are_one_entry() {
     );
 }
 
+fn positioned<T>(entries: Vec<T>) -> Vec<(T, Position)> {
+    entries.into_iter().map(|entry| (entry, Position::default())).collect()
+}
+
 #[test]
 fn hosts_share_equal_changes_and_keep_their_own() {
-    let all = Sections::of([
+    let hosts = [
         ("a", vec!["x", "own", "x", "y"]),
         ("b", vec!["x", "x", "y"]),
         ("c", vec![]),
         ("d", vec!["x"]),
-    ]);
+    ];
+    let all = Sections::of(hosts.map(|(host, entries)| (host, positioned(entries))), |_| None);
     let described: Vec<String> = all
         .sections
         .iter()
@@ -139,7 +145,8 @@ fn host_name_does_not_prevent_grouping() {
         group: Group::Play,
         task: source,
         failed: text.starts_with('x'),
-        rendered: text.into(),
+        unknown: None,
+        rendered: Rendered { blocks: vec![Block::Text(text.into())] },
     };
     let all = vec![
         (
@@ -156,13 +163,17 @@ fn host_name_does_not_prevent_grouping() {
             vec![rendered("+ /var/db"), rendered("+ /srv/web/x"), rendered("x web at 10.0.0.2")],
         ),
     ];
-    let described: Vec<Vec<String>> = generalize_host_names(all.into_iter())
-        .map(|(_, tasks)| tasks.into_iter().map(|summary| summary.rendered).collect())
+    let all = all.into_iter().map(|(host, summaries)| (host, positioned(summaries)));
+    let described: Vec<Vec<TaskSummary<'_>>> = generalize_host_names(all)
+        .map(|(_, tasks)| tasks.into_iter().map(|(summary, _)| summary).collect())
         .collect();
     let (shared, failed) = ("+ /srv/{{ inventory_hostname }}/x", "x the host at (address)");
     assert_eq!(
         described,
-        [vec!["+ /var/db", shared, "+ /only/db", failed], vec!["+ /var/db", shared, failed]]
+        [
+            ["+ /var/db", shared, "+ /only/db", failed].map(rendered).to_vec(),
+            ["+ /var/db", shared, failed].map(rendered).to_vec()
+        ]
     );
 }
 

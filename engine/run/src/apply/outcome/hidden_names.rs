@@ -25,10 +25,14 @@ pub(crate) fn redact_in_later_messages(change: &Change) {
 
 /// Redacts all hidden names in a string.
 pub(crate) fn redact_hidden_names(text: &str) -> String {
-    lock(&HIDDEN_NAMES)
-        .iter()
-        .rev()
-        .fold(text.to_owned(), |text, hidden_name| text.replace(hidden_name.as_str(), REDACTED))
+    lock(&HIDDEN_NAMES).iter().rev().fold(text.to_owned(), |text, hidden_name| {
+        if hidden_name.contains(|c: char| c.is_whitespace() || c == '/') {
+            text.replace(hidden_name.as_str(), REDACTED)
+        } else {
+            // Messages quote a command. Elsewhere, a single word such as `postfix` is unrelated.
+            text.replace(&format!("`{hidden_name}`"), &format!("`{REDACTED}`"))
+        }
+    })
 }
 
 #[cfg(test)]
@@ -51,6 +55,15 @@ mod tests {
         assert_eq!(
             redact_hidden_names("may come from the package unseen-package"),
             "may come from (sensitive)"
+        );
+    }
+
+    #[test]
+    fn a_hidden_word_stays_visible_in_other_names() {
+        redact_in_later_messages(&Change::new(Action::Run, "mysql_db", "wordy"));
+        assert_eq!(
+            redact_hidden_names("the package wordy, or `wordy`"),
+            "the package wordy, or `(sensitive)`"
         );
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::hidden_names;
+use crate::apply::outcome::no_log::{declared_argument, is_public_argument};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use language::diagnostic::Result;
@@ -10,6 +11,7 @@ use protocol::arguments::FromValue;
 use protocol::change::Change;
 use protocol::messages::{Response, Status};
 use protocol::model::kind::Kind;
+use protocol::model::resource::naming::{Effect, TaskArguments};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,8 +27,8 @@ const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stde
 pub(crate) const SECRET_NAME_PARTS: [&str; 5] =
     ["password", "passphrase", "secret", "token", "api_key"];
 
-/// Arguments that identify a task's resource. A plan shows them even with `no_log`.
-const IDENTIFYING_ARGUMENTS: [&str; 3] = ["path", "dest", "name"];
+/// These are no secrets in any argument of a `no_log` task, and the names of accounts contain them.
+const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 /// Shorter arguments of a `no_log` task are common words such as `root`, and stay visible.
 const MIN_SECRET_BYTES: usize = 8;
 
@@ -41,14 +43,12 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
     if definition.is_none() && module != "raw" {
         return args;
     }
+    let name_arguments = if is_hidden { name_arguments(module, &args) } else { Vec::new() };
     for (name, value) in &mut args {
         let Some(name) = name.as_str().filter(|name| is_hidden || has_secret_name(name)) else {
             continue;
         };
-        let declared = definition.map(|module| (module.arguments)()).unwrap_or_default();
-        let argument = declared
-            .iter()
-            .find(|argument| argument.name == name || argument.aliases.contains(&name));
+        let argument = declared_argument(module, name);
         let is_secret = match value {
             Value::Null | Value::Unknown(_) => false,
             // Arguments of other types are only options for handling passwords.
@@ -60,10 +60,14 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
                 true
             }
             Value::Str(text) if text.len() < MIN_SECRET_BYTES => false,
+            Value::Str(text) if LOOPBACK_HOSTS.contains(&&**text) => false,
             Value::Str(_) | Value::List(_) | Value::Map(_) => {
                 is_hidden
-                    && !IDENTIFYING_ARGUMENTS.contains(&name)
-                    && argument.is_none_or(|argument| argument.kind != PathBuf::KIND)
+                    && !is_public_argument(module, name, value)
+                    && argument.is_none_or(|argument| {
+                        argument.kind != PathBuf::KIND
+                            && !(name_arguments.contains(&argument.name) && is_plain_name(value))
+                    })
             }
             _ => false,
         };
@@ -72,6 +76,22 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
         }
     }
     with_kubernetes_secrets_marked(module, args)
+}
+
+/// Returns the arguments from which a module builds the names of its resources, such as the user and
+/// host of a database account.
+fn name_arguments(module: &str, args: &Map) -> Vec<&'static str> {
+    let Some(definition) = modules::registry::find(module) else { return Vec::new() };
+    let task = TaskArguments::from_example((definition.arguments)(), args);
+    let resources = modules::registry::traits(definition.name).resources.resources_of(&task);
+    let lasting = resources.into_iter().filter(|resource| resource.effect != Effect::Run);
+    lasting.flat_map(|resource| resource.sources).map(|source| source.argument).collect()
+}
+
+/// Returns true for a single word, such as a user or host name. A URL or a line may hold credentials.
+fn is_plain_name(value: &Value) -> bool {
+    let is_name_char = |c: char| c.is_alphanumeric() || matches!(c, '.' | '_' | '-' | '%');
+    value.as_str().is_some_and(|text| text.chars().all(is_name_char))
 }
 
 /// Marks secrets in Kubernetes object definitions.
@@ -329,6 +349,30 @@ mod tests {
             ("(sensitive)", "(sensitive)")
         );
         assert_eq!(response.changes[0].fields[0].after.redacted().to_string(), "(sensitive)");
+    }
+
+    #[test]
+    fn no_log_marks_only_arguments_that_may_be_secret() {
+        let secret_names = |module: &str, args: serde_json::Value| -> Vec<String> {
+            let args = Value::from_json(&args).as_map().unwrap().clone();
+            let marked = with_secrets_marked(module, args, true).into_iter();
+            marked
+                .filter(|(_, value)| value.has_secret())
+                .map(|(name, _)| name.to_string())
+                .collect()
+        };
+        let account = serde_json::json!({
+            "user": "wordpress", "host": "web.example.org", "login_host": "localhost", "password": "localhost",
+        });
+        assert_eq!(secret_names("mysql_user", account), ["password"]);
+        let file = serde_json::json!({
+            "dest": "/x", "owner": "www-data", "mode": "u=rw,g=r,o=", "content": "a long secret",
+        });
+        assert_eq!(secret_names("copy", file), ["content"]);
+        let user = serde_json::json!({"name": "ann", "groups": ["sudo"], "comment": "Ann Example"});
+        assert_eq!(secret_names("user", user), ["comment"]);
+        let checkout = serde_json::json!({"repo": "https://token@example.org/x", "dest": "/x"});
+        assert_eq!(secret_names("git", checkout), ["repo"]);
     }
 
     #[test]

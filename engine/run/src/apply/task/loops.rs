@@ -595,6 +595,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
             names.push((name.clone(), node.clone()));
         }
     }
+    let hidden = !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden);
     TaskOutcome {
         status,
         changed,
@@ -603,7 +604,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         is_loop_result: true,
         notified_handlers,
         quiet: false,
-        hidden: !outcomes.is_empty() && outcomes.iter().all(|o| o.hidden),
+        hidden,
         is_task_error: outcomes.iter().any(|o| o.is_task_error),
         message: failure
             .or_else(|| outcomes.iter().find(|o| o.status == status))
@@ -629,7 +630,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         is_certain_to_run: outcomes.iter().any(|o| o.is_certain_to_run && !o.changes.is_empty()),
         unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),
         calls: outcomes.iter().flat_map(|o| o.calls.clone()).collect(),
-        changes: outcomes.into_iter().flat_map(|o| o.changes).collect(),
+        changes: outcomes.into_iter().flat_map(|o| o.into_loop_changes(hidden)).collect(),
         value: value.into(),
     }
 }

@@ -12,6 +12,7 @@ use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
 use crate::apply::module::subject::only_subject_argument;
 use crate::apply::module::target::{changed_delegate, delegate_host};
+use crate::apply::outcome::no_log::is_public_argument;
 use crate::declarations::{BECOME_USER, Category, Declaration, describe_unknown_inputs};
 use crate::vars::HostScope;
 use language::diagnostic::Diagnostic;
@@ -196,7 +197,8 @@ impl DeclarationBuilder<'_> {
             });
         }
         for setting in self.arguments.iter().chain(extra_settings) {
-            if self.scope.hidden {
+            if self.scope.hidden && !is_public_argument(self.module, &setting.name, &setting.value)
+            {
                 let mut setting = setting.clone();
                 setting.hide();
                 setting.add_to(&mut declaration);
