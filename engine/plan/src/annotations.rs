@@ -141,14 +141,14 @@ impl Annotations {
             .map_err(|e| Box::new(corrupt_plan_error().note(e.to_string())))
     }
 
-    /// Returns the statement of what an apply may change beyond the listed changes, if anything.
+    /// Returns the lines that state what an apply may change beyond the listed changes, if anything.
     #[doc(hidden)]
-    pub fn allowance(&self) -> Option<&'static str> {
+    pub fn allowance(&self) -> Option<[&'static str; 2]> {
         let mut calls = self.calls.iter().flatten();
-        calls.any(|entry| entry.call.grant == Grant::DeclaredState).then_some(
-            "After a command, package, service or Python module, later tasks may also restore what \
-             they declare, but remove nothing else. `--strict` forbids that.",
-        )
+        calls.any(|entry| entry.call.grant == Grant::DeclaredState).then_some([
+            "After a command, package, service or Python module, a task may also bring its",
+            "resource to the declared state, but remove nothing more. `--strict` forbids it.",
+        ])
     }
 
     /// Returns true if a rule has rejected the plan.

@@ -158,9 +158,9 @@ pub(super) fn format_commit_line(extras: &Extras) -> String {
         .unwrap_or_default()
 }
 
-/// Returns the line that states what an apply may change besides, or an empty string.
+/// Returns the lines that state what an apply may change besides, or an empty string.
 pub(super) fn format_allowance(annotations: &Annotations) -> String {
-    annotations.allowance().map(|text| format!("{text}\n")).unwrap_or_default()
+    annotations.allowance().map(|lines| lines.join("\n") + "\n").unwrap_or_default()
 }
 
 /// Returns a copy of the plan without failure reasons if stdout and stderr are merged, because
@@ -282,10 +282,7 @@ fn has_unknowns(plan: &plan::Plan) -> bool {
     let rows = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
     let mut fields = rows.flat_map(|row| &row.changes).flat_map(|change| &change.fields);
     plan.totals().unknown > 0
-        || fields.any(|field| {
-            field.partial.is_some()
-                || field.after.to_string().contains(protocol::value::UNKNOWN_PLACEHOLDER)
-        })
+        || fields.any(|field| field.partial.is_some() || field.after.first_unknown().is_some())
 }
 
 /// Describes what applying the newly saved plan would do.

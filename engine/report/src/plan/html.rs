@@ -62,6 +62,9 @@ impl Page<'_> {
                     escape_html(&certainty_summary)
                 )
             });
+        let allowance = overview.annotations.allowance().map(|lines| {
+            format!("<p class=\"quiet\">{}</p>", escape_html(&lines.join(" ").replace('`', "")))
+        });
         let mut environment = Environment::empty();
         environment.set_auto_escape_callback(|_| minijinja::AutoEscape::None);
         let graph =
@@ -73,7 +76,7 @@ impl Page<'_> {
                 summary => escape_html(&summary),
                 about => escape_html(&self.about),
                 head => head::render(overview, &outline),
-                certain => certainty_summary.unwrap_or_default(),
+                certain => certainty_summary.unwrap_or_default() + &allowance.unwrap_or_default(),
                 waves => rolling_update::find_rollouts(overview.plan).iter().map(render_rollout).collect::<String>(),
                 graph => graph.unwrap_or_default(),
                 data => data::to_embedded_json(overview, &outline, self.timeline.as_ref()),

@@ -278,21 +278,21 @@ impl Files<'_> {
         let Some(possible_creator) = overlay.possible_creator_of(HostObject::Path(resolved)) else {
             return Ok(None);
         };
-        let plausible_creator = overlay.plausible_creator_of(resolved);
+        let related_creator = overlay.related_creator_of(resolved);
         let assumes_missing = self
             .host
             .assumptions
             .as_ref()
             .is_some_and(|assumptions| assumptions.assumption == Assumption::Missing);
         if assumes_missing
-            && plausible_creator.is_none()
+            && related_creator.is_none()
             && resolved
                 .parent()
                 .is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
         {
             return Ok(None);
         }
-        let creator = plausible_creator.unwrap_or(possible_creator).to_owned();
+        let creator = related_creator.unwrap_or(possible_creator).to_owned();
         self.assumed_stat(resolved, &creator)
     }
 

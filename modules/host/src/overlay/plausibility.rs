@@ -1,9 +1,9 @@
 //! Estimates which planned commands plausibly create a path.
 //!
 //! An unknown program could create anything, so a plan never *fails* because of a file that one
-//! might create. But a plan that doubted every new file after the first command would be useless,
-//! so it notes "may do this already" only if the command seems related to the path. If that
-//! estimate is wrong, applying a reviewed plan stops before it touches the file.
+//! might create. But a plan that doubted every missing file after the first command would be
+//! useless, so it does that only if the command seems related to the path. If the estimate is
+//! wrong, a task may still write the file (see `plan::calls`), but not remove it.
 
 use super::Overlay;
 use super::creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects};
@@ -77,17 +77,34 @@ impl PossibleCreator {
 impl Overlay {
     /// Returns the description of an earlier planned action that plausibly creates a missing path.
     pub(crate) fn plausible_creator_of(&self, path: &Path) -> Option<&str> {
-        self.plausible_creator_since(self.first_relevant_creator_index(path), path)
+        self.find_creator(self.first_relevant_creator_index(path), path, |_| true)
     }
 
-    /// Like `plausible_creator_of`, but skips the actions before `first_index`.
-    pub(crate) fn plausible_creator_since(&self, first_index: usize, path: &Path) -> Option<&str> {
+    /// Returns the description of an action, from `first_index` on, that is worth naming beside a
+    /// task that writes `path`. Nothing links a path to a task whose effects are wholly unknown.
+    pub(crate) fn related_creator_since(&self, first_index: usize, path: &Path) -> Option<&str> {
+        self.find_creator(first_index, path, |creator| {
+            creator.command.is_some() || !matches!(creator.effects, PossibleEffects::Anything)
+        })
+    }
+
+    /// Like `related_creator_since`, for all actions that may have created a missing path.
+    pub(crate) fn related_creator_of(&self, path: &Path) -> Option<&str> {
+        self.related_creator_since(self.first_relevant_creator_index(path), path)
+    }
+
+    fn find_creator(
+        &self,
+        first_index: usize,
+        path: &Path,
+        qualifies: impl Fn(&PossibleCreator) -> bool,
+    ) -> Option<&str> {
         let query = CreatorQuery::of(HostObject::Path(path));
         let first = self
             .possible_creators
             .get(first_index..)?
             .iter()
-            .find(|creator| creator.plausibly_creates(path, &query))?;
+            .find(|creator| qualifies(creator) && creator.plausibly_creates(path, &query))?;
         // An action with known effects is the better explanation.
         let best = self.creator_since(first_index, HostObject::Path(path));
         best.filter(|best| !self.arbitrary_commands().any(|command| command == *best))
@@ -124,6 +141,6 @@ impl Overlay {
         uncertain_entry
             .map(|(_, description)| description.as_str())
             .or_else(explicit_creator)
-            .or_else(|| self.plausible_creator_since(first_index, &entry))
+            .or_else(|| self.find_creator(first_index, &entry, |_| true))
     }
 }

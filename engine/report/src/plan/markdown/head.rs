@@ -177,6 +177,9 @@ fn render_notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
         let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
         notes.push(format!("\n{certainty_summary}\n\n{}", causes.concat()));
     }
+    if let Some(lines) = overview.annotations.allowance() {
+        notes.push(format!("\n{}\n", lines.join(" ")));
+    }
     for rollout in rolling_update::find_rollouts(plan) {
         let mut note = format!(
             "\n**{}**. {}\n\n",
