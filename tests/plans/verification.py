@@ -23,13 +23,14 @@ ENGINE = f"{WORK_DIR}/bin/engine"
 # Long enough to expose a timestamp that was planned as certain.
 REVIEW_SECONDS = 2
 PARTIAL_UNDO_EXIT_CODE = 2
-# A saved plan records every option except these.
+# A saved plan records every option except those of these two kinds.
+VARIABLE_OPTIONS = ("-e", "--extra-vars")
 PASSWORD_OPTIONS = ("--vault-password-file", "--vault-id", "--become-password-file")
 
 
-def password_arguments(engine_args: list[str]) -> list[str]:
+def select_options(engine_args: list[str], options: tuple[str, ...]) -> list[str]:
     previous = ["", *engine_args]
-    return [arg for arg, option in zip(engine_args, previous) if arg.split("=")[0] in PASSWORD_OPTIONS or option in PASSWORD_OPTIONS]
+    return [arg for arg, option in zip(engine_args, previous) if arg.split("=")[0] in options or option in options]
 
 
 def count_entries(plan: dict[str, Any]) -> int:
@@ -172,7 +173,7 @@ class Verification:
                 self.fail("compare")
 
     def verify_ledger(self) -> None:
-        drift = ["drift", "-v", *self.target, *password_arguments(self.args.engine_args)]
+        drift = ["drift", "-v", *self.target, *select_options(self.args.engine_args, PASSWORD_OPTIONS)]
         if self.engine("drift", *drift) != 0:
             self.fail("drift")
         elif self.args.prune and self.plain_apply("apply-prune", "--prune", "--prune-max", "1000000"):
@@ -198,8 +199,8 @@ class Verification:
             before = self.snapshots()
 
         time.sleep(REVIEW_SECONDS)
-        passwords = password_arguments(self.args.engine_args)
-        code = self.engine(f"{prefix}apply", "apply", "--yes", "-v", f"{WORK_DIR}/{prefix}plan.json", *passwords)
+        unrecorded = select_options(self.args.engine_args, PASSWORD_OPTIONS + VARIABLE_OPTIONS)
+        code = self.engine(f"{prefix}apply", "apply", "--yes", "-v", f"{WORK_DIR}/{prefix}plan.json", *unrecorded)
         output = apply_output.parse(self.read_log(f"{prefix}apply"))
         uses = {f"{use.host}: {use.change} ({use.place})": use.task for use in output.allowance_uses}
         self.result.setdefault("allowance_uses", {}).update(uses)
