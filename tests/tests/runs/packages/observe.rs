@@ -119,6 +119,14 @@ fn a_deb_that_cannot_be_verified_or_is_too_large_is_not_read() {
     assert_shows(&run, &causes, &["port 7", "files of plain"]);
     assert_shows(&run, &["-port 1"], &[]);
 
+    site.hosts
+        .sh(0, "cp /srv/repository/plain_1_all.deb /var/cache/apt/archives/plain_1%3a1_all.deb");
+    take_run_count(&site.hosts, 0, " download ");
+    let cached = [install("plain"), set_port("/etc/plain/main.conf")];
+    assert_shows(&plan(&site, &cached, &["--observe"]), &["-port 1"], &[]);
+    assert_eq!(take_run_count(&site.hosts, 0, " download "), 0, "apt's cache has the archive");
+    site.hosts.sh(0, "apt-get clean");
+
     let distrust = "sed -i s/trusted/allow-insecure/ /etc/apt/sources.list.d/own.list; apt-get -qq update 2>/dev/null";
     site.hosts.sh(0, distrust);
     let edit = |task: Value| [task, set_port("/etc/plain/main.conf")];

@@ -1,8 +1,9 @@
 //! Downloads packages for a plan to read. `apt-get download` authenticates the package lists and
-//! checks sizes and hashes as an installation does, and does not use the host's archive cache.
+//! checks sizes and hashes as an installation does, and does not write to the archive cache.
 
 use super::apt::{AptOptions, untranslated_locale};
 use super::control::control_field;
+use super::dpkg::APT_ARCHIVES_DIR;
 use super::planned::package_name_in;
 use crate::packages::observe::{
     ArchiveFormat, Archives, DOWNLOAD_TIMEOUT, DownloadBudget, Origin, Unreadable,
@@ -63,7 +64,11 @@ impl Packages<'_> {
             // apt aborts a download that exceeds its listed size.
             let size = control_field(paragraph, "Size").parse().ok().filter(|size| *size > 0);
             let size = size.ok_or_else(|| Unreadable("the package lists lack its size".into()));
+            let cached = Path::new(APT_ARCHIVES_DIR).join(archive_name(paragraph));
             match size.and_then(|size| budget.reserve(size)) {
+                Ok(()) if has_listed_hash(&cached, paragraph) => {
+                    archives.insert(spec.clone(), Ok(cached));
+                }
                 Ok(()) => drop(accepted.insert(spec.clone(), paragraph)),
                 Err(cause) => drop(archives.insert(spec.clone(), Err(cause))),
             }

@@ -340,7 +340,7 @@ fn parse_file_list(text: &str) -> Vec<String> {
 }
 
 /// apt's cache of downloaded archives.
-const APT_ARCHIVES_DIR: &str = "/var/cache/apt/archives";
+pub(super) const APT_ARCHIVES_DIR: &str = "/var/cache/apt/archives";
 
 /// The installable versions of one package.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
