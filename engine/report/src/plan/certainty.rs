@@ -13,6 +13,8 @@ use std::collections::HashMap;
 
 /// The maximum number of tasks listed as causes.
 const MAX_LISTED_CAUSES: usize = 5;
+/// The host chooses these values while it makes a change, so the change does not depend on them.
+const HOST_CHOSEN_FIELDS: [&str; 6] = ["uid", "gid", "accessed", "modified", "time", "fetched"];
 
 /// How much of a plan is certain. Package dependencies are not counted.
 pub(crate) struct Certainty<'a> {
@@ -137,7 +139,8 @@ fn is_tentative(change: &PlannedChange) -> bool {
 fn has_unknown_value(change: &PlannedChange) -> bool {
     let is_unknown = |field: &PlannedField| {
         field.partial == Some(PartialContent::Gaps)
-            || field.after.to_json().to_string().contains(UNKNOWN_PLACEHOLDER)
+            || !HOST_CHOSEN_FIELDS.contains(&field.name.as_str())
+                && field.after.to_json().to_string().contains(UNKNOWN_PLACEHOLDER)
     };
     change.name.contains(UNKNOWN_PLACEHOLDER) || change.notable_fields().any(is_unknown)
 }

@@ -125,6 +125,13 @@ fn unknown_entries_are_shown_in_place_and_counted() {
     assert!(page.render().contains(r#""a":"unknown","c":"delete""#));
 }
 
+#[test]
+fn an_id_that_the_host_chooses_leaves_a_change_certain() {
+    let user = change("create", "user", "ann", &[field("uid", "(known after apply)")]);
+    let text = render_text(&plan(&[("Add", "a", known(&[user]))]), false);
+    assert!(text.ends_with("Plan: 1 host, 1 to create.\n"), "{text}");
+}
+
 /// Returns the section titles and commands of a text plan, in order.
 fn steps(plan: &Plan) -> String {
     let text = text::render_changes_only(plan, Paint { colour: false });
