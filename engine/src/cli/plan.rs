@@ -160,7 +160,7 @@ pub(super) fn format_commit_line(extras: &Extras) -> String {
 
 /// Returns the lines that state what an apply may change besides, or an empty string.
 pub(super) fn format_allowance(annotations: &Annotations) -> String {
-    annotations.allowance().map(|lines| lines.join("\n") + "\n").unwrap_or_default()
+    annotations.allowance().map(|lines| format!("\n{}\n", lines.join("\n"))).unwrap_or_default()
 }
 
 /// Returns a copy of the plan without failure reasons if stdout and stderr are merged, because

@@ -113,7 +113,7 @@ fn after_a_command_a_task_restores_what_it_declares() {
     - {name: Reload, command: touch reloaded}";
     let project = disturbed_project(tasks);
     let plan = project.run(0, "plan --out plan.json");
-    assert_eq!(plan.matches("may also restore").count(), 1, "{plan}");
+    assert_eq!(plan.matches("may also bring").count(), 1, "{plan}");
     let output = project.run(0, "apply plan.json");
     let uses: Vec<&str> = output.split(ALLOWED).nth(1).unwrap().lines().skip(1).take(3).collect();
     let uses: Vec<&str> = uses.iter().map(|line| line.split("  #").next().unwrap()).collect();
@@ -161,7 +161,7 @@ fn tasks_before_any_command_have_no_allowance() {
     let project =
         Project::with_tasks("\n    - copy: {dest: settings, content: ours}\n    - command: 'true'");
     let plan = project.run(0, "plan --out plan.json");
-    assert!(!plan.contains("may also restore"), "{plan}");
+    assert!(!plan.contains("may also bring"), "{plan}");
 }
 
 #[test]
@@ -255,7 +255,7 @@ fn every_item_of_a_conditional_loop_is_planned() {
     for options in ["", " --lockstep"] {
         let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
         let plan = project.run(0, &format!("plan --out plan.json{options}"));
-        assert!(plan.contains("directory two") && plan.contains("directory three"), "{plan}");
+        assert!(plan.contains("/two, ") && plan.contains("/three  "), "{plan}");
         project.run(0, "apply plan.json");
         assert!(project.path("three").is_dir());
     }

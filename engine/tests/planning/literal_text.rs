@@ -8,7 +8,7 @@ fn an_owner_that_looks_like_a_gap_is_a_missing_user() {
     let project =
         Project::with_tasks("\n  - copy: {dest: note, content: x, owner: (known after apply)}");
     let output = project.run(3, "plan");
-    assert!(output.contains("failed to look up user (known after apply)"), "{output}");
+    assert!(output.contains("there is no user `(known after apply)`"), "{output}");
 }
 
 #[test]
@@ -18,7 +18,7 @@ fn a_template_that_mentions_redaction_is_not_secret() {
     );
     project.write("conf.j2", "# Logs show (sensitive)\nport={{ port.stdout }}\n");
     project.write("conf", "port=22\n");
-    let output = project.run(2, "plan");
+    let output = project.run(0, "plan");
     assert!(output.contains("port=22") && output.contains("port=(known after apply)"), "{output}");
 }
 
@@ -32,5 +32,5 @@ fn a_colon_in_a_task_name_does_not_make_a_role() {
     let mut command =
         launcher::isolate(program, project.path(""), project.path(""), project.path(".state"));
     let output = launcher::run(command.arg("site.yaml"), 0);
-    assert_eq!(output.matches("RETRYING: [localhost]: web : my note (1 ").count(), 2, "{output}");
+    assert_eq!(output.matches("RETRYING: [localhost]: web : my note (0 ").count(), 2, "{output}");
 }

@@ -5,7 +5,7 @@
 use crate::support::project::Project;
 use std::os::unix::fs::PermissionsExt;
 
-const UNKNOWN: &str = "+got (known after apply)";
+const UNKNOWN: &str = "\"got (known after apply)\"";
 const UNAVAILABLE: &str = "this host cannot enforce the sandbox";
 
 fn has_sandbox() -> bool {
@@ -48,8 +48,9 @@ fn unaffected_commands_give_certain_results() {
         ("script: probe.sh", "old"),
     ] {
         let project = project("copy: {dest: data/other, content: x}", probe);
-        check_observed(&project, &[&format!("+got {output}\n"), "without reporting"]);
+        let plan = check_observed(&project, &[&format!("\"got {output}\""), "without reporting"]);
         assert_eq!(project.lines("out"), [format!("got {output}")]);
+        assert_eq!(plan.contains("--strict"), !has_sandbox(), "no allowance is needed:\n{plan}");
     }
 }
 
@@ -79,7 +80,7 @@ fn earlier_changes_make_a_result_unknown() {
 fn a_command_with_check_mode_off_is_certain_if_it_names_its_inputs() {
     let probe = "shell: 'sed -n 1p link | tr a-z A-Z', check_mode: false";
     let plan = project("copy: {dest: data/other, content: x}", probe).run(0, "plan");
-    assert!(plan.contains("+got OLD\n"), "{plan}");
+    assert!(plan.contains("\"got OLD\""), "{plan}");
 }
 
 #[test]
@@ -113,10 +114,21 @@ fn a_raw_command_makes_later_reads_unknown() {
 }
 
 #[test]
+fn a_removal_of_an_unknown_path_makes_later_reads_unknown() {
+    let removal = "file: {path: \"data/{{ ['file'] | random }}\", state: absent}";
+    let project = project(removal, "shell: cat link || echo gone");
+    check_observed(&project, &[UNKNOWN]);
+    assert_eq!(project.lines("out"), ["got gone"]);
+}
+
+#[test]
 fn failures_and_retries_are_predicted() {
     let (code, plan) = project("ping:", "command: cat missing").try_run("plan --observe", &[]);
     assert_eq!(code != Some(0), has_sandbox(), "{plan}");
-    check_observed(&project("ping:", "command: cat link, until: r.stdout == 'old'"), &["+got old"]);
+    check_observed(
+        &project("ping:", "command: cat link, until: r.stdout == 'old'"),
+        &["\"got old\""],
+    );
     let waiting = project("ping:", "command: cat missing, until: r.rc == 0");
     assert!(waiting.run(0, "plan --observe").contains("known after apply"));
 }

@@ -154,7 +154,7 @@ fn tasks_that_depend_on_a_failure_are_listed_and_run() {
         project.write("cache", "");
         project.write("rollback.yaml", "- file: {path: cache, state: absent}");
         let plan = plan_and_apply(&project);
-        assert!(plan.contains("? file cache") && !project.path("cache").exists(), "{tasks}\n{plan}");
+        assert!(plan.contains("? - file cache") && !project.path("cache").exists(), "{tasks}\n{plan}");
     }
 }
 

@@ -93,6 +93,7 @@ fn reviewed_plan_is_applied_once() {
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     let planned =
         planned.strip_suffix("\nSaved: `engine apply plan.json` does exactly this.").unwrap();
+    let (planned, _) = planned.split_once("\nhint: this plan did not run").unwrap();
     assert_eq!(
         site.engine(&["show", "plan.json"]),
         planned,

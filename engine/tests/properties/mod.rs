@@ -137,7 +137,10 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             continue;
         };
         // The task name follows its first change, or is on the next line if it does not fit.
-        let below = lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
+        let below = lines.peek().and_then(|next| {
+            let next = next.trim_start();
+            next.strip_prefix("# ").or_else(|| next.strip_prefix("(will run)  # "))
+        });
         task = rest.split_once("  # ").map(|(_, task)| task).or(below).unwrap_or(task);
         if sign == "x" {
             continue;

@@ -92,7 +92,7 @@ fn a_plan_waits_for_a_host_that_is_away() {
     );
 
     // The plan is also finished if it has reached only some of its hosts.
-    directory.engine(5, &["apply", "approved/plan.json"]);
+    directory.engine(4, &["apply", "approved/plan.json"]);
     std::fs::remove_file(directory.path("away")).unwrap();
     directory.engine(0, &["serve", "--once"]);
     assert!(directory.path("approved/applied/plan.json").exists());

@@ -314,8 +314,8 @@ pub(crate) async fn mark_changes_unknown(
     let removes_unknown_path = path.is_none()
         && args.get("state").and_then(Value::as_str) == Some("absent")
         && ["path", "dest"].iter().any(|name| args.contains_key(*name));
-    // Later tasks only need to know which files may appear, and a removal creates nothing.
-    if removes_unknown_path {
+    // A removal creates nothing, so it matters only to commands whose output the plan uses.
+    if removes_unknown_path && !ctx.run.options.observes {
         return;
     }
     if let Ok(target) = resolve_target(ctx, scope) {

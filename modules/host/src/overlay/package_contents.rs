@@ -4,7 +4,7 @@
 use super::creators::{CreatorQuery, HostObject, Package, PossibleCreator, PossibleEffects};
 use super::{AssumedAttributes, MatchStrength, Node, NodeKind, Overlay, path_serialization};
 use crate::large_content::LargeContent;
-use crate::packages::PACKAGE_KIND;
+use protocol::model::kind::Kind;
 use protocol::value::Value;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -185,7 +185,8 @@ impl Overlay {
     /// Returns true if a package is certain to be installed at this point of the plan: no later task
     /// removes it, and its own task is not conditional.
     fn is_installed(&self, package: &ObservedPackage) -> bool {
-        self.state(PACKAGE_KIND, &package.name).is_some_and(|state| !matches!(state, Value::Null))
+        self.state(Kind::Package.name(), &package.name)
+            .is_some_and(|state| !matches!(state, Value::Null))
     }
 
     /// Returns the packages that may be read and are certain to be installed, in the plan's order.

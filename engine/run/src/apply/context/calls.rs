@@ -121,7 +121,8 @@ impl TaskContext<'_> {
             let delegates = outcome.calls.iter().filter_map(|call| call.delegate.as_deref());
             delegates.chain([self.host]).for_each(|machine| log.mark_disturbed(machine));
         };
-        let disturbs = has_unlisted_effects(outcome);
+        let disturbs = has_unlisted_effects(outcome)
+            || !outcome.unreported.is_empty() && !self.is_observed(outcome);
         // One item may affect the next.
         if disturbs && outcome.is_loop_result {
             mark_disturbed();
@@ -150,6 +151,5 @@ fn has_unlisted_effects(outcome: &TaskOutcome) -> bool {
             || Kind::of(&change.kind).runs_foreign_code()
     };
     outcome.status == Status::Unknown && outcome.changed != Changed::No
-        || !outcome.unreported.is_empty()
         || outcome.changes.iter().any(runs_program)
 }

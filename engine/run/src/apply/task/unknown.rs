@@ -59,7 +59,7 @@ impl TaskContext<'_> {
     }
 
     /// Returns true if `--observe` has found the result of the task's command, or of each item's.
-    pub(super) fn is_observed(&self, outcome: &TaskOutcome) -> bool {
+    pub(crate) fn is_observed(&self, outcome: &TaskOutcome) -> bool {
         let is_known = |result: &Value| match result.get("rc") {
             Some(code) => code.first_unknown().is_none(),
             None => result.get("skipped").is_some(),
