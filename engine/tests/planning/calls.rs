@@ -267,3 +267,10 @@ fn a_mode_that_yaml_reads_as_a_number_is_shown_in_octal() {
     let plan = Project::with_tasks(&format!("{PROBE}\n    - {task}")).run(0, "plan");
     assert!(plan.contains("0700"), "{plan}");
 }
+
+#[test]
+fn no_log_leaves_the_groups_of_an_unknown_user_visible() {
+    let task = "{user: {name: 'a{{ probe.stdout }}', groups: sudo, comment: canary}, no_log: true}";
+    let plan = Project::with_tasks(&format!("{PROBE}\n    - {task}")).run(0, "plan");
+    assert!(plan.contains("groups sudo") && !plan.contains("canary"), "{plan}");
+}

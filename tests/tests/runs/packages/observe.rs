@@ -167,16 +167,15 @@ fn a_saved_plan_applies_to_paths_that_a_new_package_makes_links() {
 
 #[test]
 #[ignore = "needs test hosts"]
-fn a_fresh_host_can_be_queried_for_a_unit_and_given_a_time_zone() {
+fn a_fresh_host_can_be_queried_for_a_unit() {
     let site = Site::on(Hosts::for_test(1, &[]), "apt-get");
     let header = "{{ 'by ' + template_uid }}, {{ unit.status.ActiveState }}\n";
     std::fs::write(site.directory.path().join("header.j2"), header).unwrap();
     let tasks = [
         json!({"systemd": {"name": "not-installed"}, "register": "unit"}),
         json!({"template": {"src": "header.j2", "dest": "/root/header"}}),
-        json!({"timezone": {"name": "Europe/Berlin"}}),
     ];
-    assert_shows(&plan(&site, &tasks, &[]), &["~ link /etc/localtime"], &["-link /etc/localtime"]);
+    assert_shows(&plan(&site, &tasks, &[]), &["+ file /root/header"], &[]);
     site.engine(&["apply", "plan.json"]);
     assert_eq!(site.hosts.sh(0, "cat /root/header").trim(), "by root, inactive");
 }

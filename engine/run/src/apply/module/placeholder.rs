@@ -4,6 +4,7 @@
 use super::subject::{self, only_subject_argument, unrendered_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::no_log::is_public_argument;
 use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS};
 use crate::vars::HostScope;
 use language::unstable::url_passwords;
@@ -87,7 +88,8 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
                 field.name = "entry".into();
             }
             field.after = "absent".into();
-        } else if scope.hidden || name.starts_with('_') {
+        } else if name.starts_with('_') || scope.hidden && !is_public_argument(module, &name, value)
+        {
             continue;
         } else if is_withheld(ctx, scope, module, args, &name, value) {
             field.after = NOT_SHOWN.into();
