@@ -4,3 +4,4 @@
 mod released_methods;
 mod released_paths;
 mod released_program;
+mod stored_records;

@@ -128,8 +128,18 @@ impl<V: Serialize + serde::de::DeserializeOwned> StoredIds for IndexMap<Resource
 
 #[cfg(test)]
 mod tests {
+    use super::super::model::Ledger;
     use super::super::tracker::Declaration;
     use serde_json::json;
+
+    #[test]
+    fn a_released_ledger_is_written_back_unchanged() {
+        let fixture = "../../engine/tests/released/9a7c455f/records/state/ledger.json";
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(fixture);
+        let text = std::fs::read_to_string(path).unwrap();
+        let ledger: Ledger = serde_json::from_str(&text).unwrap();
+        assert_eq!(serde_json::to_string(&ledger).unwrap(), text.trim_end());
+    }
 
     #[test]
     fn a_journalled_declaration_keeps_its_form() {

@@ -1,0 +1,128 @@
+//! The records that commit 9a7c455f wrote still work: ledger 2, undo data 1, journals, pending
+//! handlers and fact snapshots.
+
+use crate::support::project::Project;
+use std::fs::Permissions;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::path::Path;
+
+const APPLY: &str = "apply --yes -i hosts site.yaml --project shop";
+const UNDO: &str = "undo --yes -i hosts --project shop";
+const HOSTS_AFTER_RUN: &str =
+    "old\nnew\n# BEGIN ANSIBLE MANAGED BLOCK\nours\n# END ANSIBLE MANAGED BLOCK\n";
+
+/// Copies a fixture into a new project, as if it had been written there by the current user.
+fn project_from(fixture: &str) -> Project {
+    let project = Project::new(&[("hosts", "web ansible_connection=local\n")]);
+    let site = project.path("").canonicalize().unwrap();
+    let owner = site.metadata().unwrap();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/9a7c455f").join(fixture);
+    let mut pending = vec![root.clone()];
+    while let Some(path) = pending.pop() {
+        if path.is_dir() {
+            pending.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+            continue;
+        }
+        let name = path.strip_prefix(&root).unwrap().to_str().unwrap();
+        let name = name.replacen("state/", ".state/engine/", 1);
+        match String::from_utf8(std::fs::read(&path).unwrap()) {
+            Ok(text) => project.write(
+                &name,
+                text.replace("[site]", site.to_str().unwrap())
+                    .replace(r#""uid":"0""#, &format!(r#""uid":"{}""#, owner.uid()))
+                    .replace(r#""gid":"0""#, &format!(r#""gid":"{}""#, owner.gid())),
+            ),
+            Err(journal) => project.write(&name, journal.into_bytes()),
+        }
+    }
+    project
+}
+
+/// Returns the project `records`, with its files as the recorded run left them.
+fn applied_project() -> Project {
+    let project = project_from("records");
+    project.write("out/conf/settings", "workers=2\n");
+    project.write("out/motd", "welcome\n");
+    project.write("out/hosts", HOSTS_AFTER_RUN);
+    symlink("conf/settings", project.path("out/current")).unwrap();
+    for (name, mode) in
+        [("conf", 0o750), ("conf/settings", 0o640), ("motd", 0o644), ("hosts", 0o644)]
+    {
+        let path = project.path("out").join(name);
+        std::fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+    }
+    project
+}
+
+fn output_files(project: &Project) -> Vec<String> {
+    let entries = project.path("out").read_dir().unwrap();
+    let mut names: Vec<_> =
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
+}
+
+#[test]
+fn drift_compares_with_the_ledger() {
+    let project = applied_project();
+    project.run(0, "drift -i hosts");
+
+    project.write("out/conf/settings", "workers=9\n");
+    project.write("out/hosts", HOSTS_AFTER_RUN.replace("new\n", ""));
+    project.write("out/obsolete", "back\n");
+    std::fs::remove_file(project.path("out/current")).unwrap();
+    let report = project.run(2, "drift -i hosts");
+    for expected in ["out/conf/settings", "+ link out/current", "out/hosts", "- file out/obsolete"]
+    {
+        assert!(report.contains(expected), "{expected}: {report}");
+    }
+    assert!(!report.contains("motd"), "{report}");
+}
+
+#[test]
+fn prune_removes_only_what_the_recorded_run_created() {
+    let project = applied_project();
+    // The same playbook has no orphans, so today's IDs are the recorded ones.
+    project.run(0, &format!("{APPLY} --prune --prune-max 99"));
+    assert_eq!(output_files(&project), ["conf", "current", "hosts", "motd"]);
+    assert_eq!(project.lines("out/hosts").len(), 5);
+
+    project.write("site.yaml", "- {hosts: all, gather_facts: false, tasks: []}");
+    let output = project.run(0, &format!("{APPLY} --prune --prune-max 99"));
+    assert_eq!(output_files(&project), ["hosts", "motd"], "{output}");
+    assert_eq!(project.lines("out/hosts"), ["old"], "{output}");
+}
+
+#[test]
+fn undo_restores_the_state_before_the_recorded_run() {
+    let project = applied_project();
+    let output = project.run(0, UNDO);
+    assert_eq!(output_files(&project), ["hosts", "motd", "obsolete"], "{output}");
+    assert_eq!(
+        ["out/hosts", "out/motd", "out/obsolete"].map(|name| project.lines(name).concat()),
+        ["old", "by hand", "legacy"]
+    );
+}
+
+#[test]
+fn a_failed_run_is_resumed_with_its_handler() {
+    let project = project_from("interrupted");
+    project.write("log", "once\n");
+    project.write("settings", "workers=2\n");
+    project.write("open", "");
+    project.run(0, &format!("{APPLY} --resume"));
+    assert_eq!(project.lines("log"), ["once", "after", "reloaded"]);
+}
+
+#[test]
+fn a_diff_uses_the_snapshot() {
+    let project = project_from("snapshot");
+    let site = project.lines("site.yaml").join("\n");
+    project.write("site.yaml", "- {hosts: all, gather_facts: false, tasks: []}");
+    let script = "git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm base";
+    let mut git = std::process::Command::new("sh");
+    assert!(git.args(["-c", script]).current_dir(project.path("")).status().unwrap().success());
+    project.write("site.yaml", site);
+    let (_, output) = project.try_run("diff -i hosts --base HEAD --snapshot snapshot.json", &[]);
+    assert!(output.contains("exists=True"), "{output}");
+}
