@@ -13,6 +13,7 @@
 "assert fail_msg aliases: *": the action has both names
 "assert msg is no alias": the action has both names
 "command executable is not documented": accepted by both, without effect in command
+"shell argv is not documented": one set of arguments for command and shell
 "shell expand_argument_vars is not documented": one set of arguments for command and shell
 "shell strip_empty_ends is not documented": one set of arguments for command and shell
 "fetch mode is not documented": accepted by both, without effect

@@ -162,3 +162,35 @@ pub(crate) mod uri {
         } with file attributes
     }
 }
+
+pub(crate) mod shell {
+    use protocol::value::Value;
+
+    contract::arguments! {
+        pub struct Args {
+            /// The free-form command line after the module name.
+            _raw_params: Option<String>,
+            /// The command line to run.
+            cmd: Option<String>,
+            /// The working directory for the command.
+            chdir: Option<String>,
+            /// A path or glob pattern. If it matches anything, the command is skipped.
+            creates: Option<String>,
+            /// A path or glob pattern. If it matches nothing, the command is skipped.
+            removes: Option<String>,
+            /// The absolute path of the shell.
+            executable: Option<String>,
+            /// Data to pass to the shell on standard input.
+            stdin: Option<String>,
+            /// If true, append a newline to `stdin`.
+            stdin_add_newline: bool = true,
+            /// If true, strip trailing newlines from the output.
+            strip_empty_ends: bool = true,
+            /// Rejected, because the shell expands variables itself. Only `command` supports this
+            /// argument.
+            expand_argument_vars: Option<Value>,
+            /// Ignored with a warning. Ansible removed this argument in 2.14.
+            warn: Option<Value>,
+        }
+    }
+}

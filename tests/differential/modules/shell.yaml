@@ -7,6 +7,7 @@ cases:
   - {cmd: "echo ${BASH_VERSION:+bash}", executable: /bin/bash}
   - {cmd: "echo x > made", chdir: /srv/m, creates: made}
   - {cmd: "rm f", chdir: /srv/m, removes: f}
+  - {argv: [echo, "a  b", "$HOME;", 1]}
   - {cmd: "cat", stdin: "typed"}
   - {cmd: "echo a\necho b >&2\n"}
   - {cmd: "printf 'no newline'"}

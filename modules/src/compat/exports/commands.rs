@@ -32,7 +32,8 @@ pub mod script {
 }
 
 pub mod shell {
-    pub use ::system::commands::shell::{Args, MODULE, MODULE_TRAITS};
+    pub use crate::compat::arguments::shell::Args;
+    pub use ::system::commands::shell::{MODULE, MODULE_TRAITS};
 }
 
 pub mod wait_for {

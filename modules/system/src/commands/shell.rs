@@ -10,11 +10,13 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
 arguments! {
-    pub struct Args {
+    struct Args {
         /// The free-form command line after the module name.
         _raw_params: Option<String>,
         /// The command line to run.
         cmd: Option<String>,
+        /// The words of the command line, each of which is quoted for the shell.
+        argv: Option<Vec<Value>>,
         /// The working directory for the command.
         chdir: Option<String>,
         /// A path or glob pattern. If it matches anything, the command is skipped.
@@ -63,15 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.warn.is_some() {
         host.warn(WARN_REMOVED_MESSAGE.to_string());
     }
-    let Some(line) =
-        args.cmd.as_ref().or(args._raw_params.as_ref()).filter(|l| !l.trim().is_empty())
-    else {
-        return Err(Failure::new("no command given")
-            .hint("write it after `shell:` or as `cmd`")
-            .with("msg", NO_COMMAND)
-            .with("rc", 256)
-            .into());
-    };
+    let (line, reported_cmd) = resolve_line(args)?;
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
     let conditions = SkipConditions {
         creates: args.creates.as_deref(),
@@ -79,12 +73,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         chdir: chdir.as_deref(),
     };
     if let Some(reason) = conditions.skip_reason(host)? {
-        return Ok(skipped_outcome(Value::str(line), reason));
+        return Ok(skipped_outcome(reported_cmd, reason));
     }
     let shell = args.executable.as_deref().unwrap_or("/bin/sh");
     let stdin = stdin_bytes(args.stdin.as_deref(), args.stdin_add_newline);
-    let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", line]) };
-    run_and_report(host, Value::str(line), args.strip_empty_ends, COMMAND_FAILED, |host| {
-        host.run_task_command(&command, &Value::str(line))
+    let command = Command { cwd: chdir.clone(), stdin, ..Command::new([shell, "-c", &line]) };
+    run_and_report(host, reported_cmd.clone(), args.strip_empty_ends, COMMAND_FAILED, |host| {
+        host.run_task_command(&command, &reported_cmd)
     })
+}
+
+/// Returns the command line, and the return value `cmd`.
+fn resolve_line(args: &Args) -> Result<(String, Value), ModuleError> {
+    match (&args.argv, args.cmd.as_ref().or(args._raw_params.as_ref())) {
+        (Some(_), Some(_)) => {
+            Err(Failure::new("`shell` takes either a command line or `argv`, not both")
+                .with("msg", "parameters are mutually exclusive: _raw_params|cmd|argv")
+                .into())
+        }
+        (Some(list), None) if !list.is_empty() => {
+            let words: Vec<String> = list.iter().map(|word| word.reveal().to_string()).collect();
+            let quoted: Vec<String> =
+                words.iter().map(|word| formats::shell::quoted(word)).collect();
+            Ok((quoted.join(" "), Value::list(words.iter().map(Value::str))))
+        }
+        (None, Some(line)) if !line.trim().is_empty() => Ok((line.clone(), Value::str(line))),
+        _ => Err(Failure::new("no command given")
+            .hint("write it after `shell:` or as `cmd`")
+            .with("msg", NO_COMMAND)
+            .with("rc", 256)
+            .into()),
+    }
 }
