@@ -200,7 +200,7 @@ impl Plan {
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
         let recorder = (self.record.is_some() || revisions.is_some())
             .then(|| session.enable_snapshot_recording());
-        let ((plan, is_rejected), run) = run_plan(&session, &self.profile, |plan, extras| {
+        let ((plan, annotations), run) = run_plan(&session, &self.profile, |plan, extras| {
             let mut command = saved::recorded_command(
                 &session,
                 &self.hosts,
@@ -257,17 +257,17 @@ impl Plan {
             self.out
                 .as_ref()
                 .map_or(Ok(()), |path| saved.write_annotated(path, &extras, &annotations))?;
-            Ok((saved.plan, annotations.is_rejected()))
+            Ok((saved.plan, annotations))
         })?;
         if !session.observes() && run.progress.has_observable_command() && has_unknowns(&plan) {
             eprint(OBSERVE_HINT);
         }
         if let Some(path) = &self.out {
-            eprint(&saved_message(path, &plan, is_rejected));
+            eprint(&saved_message(path, &plan, &annotations));
         }
         let has_changes = plan.totals().has_work() || pending == PendingMachineChanges::WithoutBoot;
         Ok(match run_exit_code(&run) {
-            _ if is_rejected => EXIT_REJECTED,
+            _ if annotations.is_rejected() => EXIT_REJECTED,
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
             code => code,
         })
@@ -286,13 +286,13 @@ fn has_unknowns(plan: &plan::Plan) -> bool {
 }
 
 /// Describes what applying the newly saved plan would do.
-pub(super) fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -> String {
+pub(super) fn saved_message(path: &Path, plan: &plan::Plan, annotations: &Annotations) -> String {
     let command = format!(
         "`engine apply {}`",
         escape::escape_single_line(&quote(&path.display().to_string()))
     );
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
-    if is_rejected {
+    if annotations.is_rejected() {
         format!("Saved, but a rule rejected the plan: {command} refuses it.\n")
     } else if hosts == 0 {
         format!("Saved, but the plan has no hosts: {command} changes nothing.\n")
@@ -306,6 +306,8 @@ pub(super) fn saved_message(path: &Path, plan: &plan::Plan, is_rejected: bool) -
         format!(
             "Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n"
         )
+    } else if annotations.allowance().is_some() {
+        format!("Saved: {command} does no more than this.\n")
     } else {
         format!("Saved: {command} does exactly this.\n")
     }

@@ -136,7 +136,7 @@ impl Undo {
             let mut annotations = rules::annotations_for(&session, &saved.plan);
             annotations.undo = Some(summary);
             saved.write_annotated(path, &extras, &annotations)?;
-            eprint(&saved_message(path, &saved.plan, false));
+            eprint(&saved_message(path, &saved.plan, &Default::default()));
             return Ok(exit_code);
         }
         session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));

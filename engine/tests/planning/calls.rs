@@ -57,12 +57,19 @@ fn arguments_that_change_during_the_apply_are_refused() {
         format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}}}"),
         format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}, changed_when: false}}"),
         format!("{{shell: {{cmd: \"cat > out{{{{ probe.stderr }}}}\", stdin: \"{value}\"}}}}"),
+        "{include_tasks: more.yaml, when: probe.rc == 0}".to_owned(),
+        "{include_tasks: more.yaml, when: probe.rc == item, loop: [1, 0]}".to_owned(),
+        "{include_role: {name: more}, when: probe.rc == 0}".to_owned(),
+        "{block: [{command: 'false'}], rescue: [{include_tasks: more.yaml}]}".to_owned(),
     ] {
         for (script, code) in [("printf live > value", 5), ("true", 0)] {
             let project = Project::with_tasks(&format!("{PROBE}{switch}\n    - {task}"));
             [("value", "staging"), ("switch", script), ("out.j2", value)]
                 .iter()
                 .for_each(|(name, text)| project.write(name, text));
+            for name in ["more.yaml", "roles/more/tasks/main.yaml"] {
+                project.write(name, format!("- copy: {{dest: out, content: \"{value}\"}}"));
+            }
             project.run(0, "plan --out plan.json");
             let output = project.run(code, "apply plan.json");
             assert_eq!(output.contains(REFUSED), code == 5, "{task}\n{output}");
@@ -273,4 +280,31 @@ fn no_log_leaves_the_groups_of_an_unknown_user_visible() {
     let task = "{user: {name: 'a{{ probe.stdout }}', groups: sudo, comment: canary}, no_log: true}";
     let plan = Project::with_tasks(&format!("{PROBE}\n    - {task}")).run(0, "plan");
     assert!(plan.contains("groups sudo") && !plan.contains("canary"), "{plan}");
+}
+
+#[test]
+fn a_conditional_include_is_pending_only_if_the_host_differs() {
+    let task = "{include_tasks: outer.yaml, when: probe.rc == 0, loop: [a, b]}";
+    let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
+    project.write("outer.yaml", "- include_tasks: inner.yaml");
+    project.write("inner.yaml", "- copy: {dest: '{{ item }}', content: '{{ item }}'}");
+    project.run(2, "plan --out plan.json --strict --detailed-exitcode");
+    project.run(0, "apply plan.json");
+    assert_eq!([read(&project, "a"), read(&project, "b")], ["a", "b"]);
+    project.run(0, "plan --detailed-exitcode");
+
+    // The plan cannot list the tasks of this include.
+    project.write("outer.yaml", "- include_tasks: '{{ probe.stdout }}'");
+    project.write("x", "- copy: {dest: out, content: done}");
+    assert!(project.run(0, "plan --out plan.json").contains("? include_tasks"));
+    project.run(0, "apply plan.json");
+    assert_eq!(read(&project, "out"), "done");
+}
+
+#[test]
+fn shell_quotes_the_words_of_argv() {
+    let project = Project::with_tasks("\n    - shell: {argv: [touch, 'a b', '$HOME;', 1]}");
+    project.run(0, "plan --out plan.json");
+    project.run(0, "apply plan.json");
+    assert!(["a b", "$HOME;", "1"].iter().all(|name| project.path(name).exists()));
 }

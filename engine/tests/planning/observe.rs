@@ -102,7 +102,7 @@ fn the_plan_says_why_a_result_is_unknown() {
 fn an_undeclared_write_makes_later_reads_unknown() {
     let project =
         project("{shell: 'echo new >data/file', changed_when: false}", "command: cat link");
-    check_observed(&project, &[UNKNOWN, "an earlier task may change"]);
+    check_observed(&project, &[UNKNOWN, "command: the command's result", "an earlier task may"]);
     assert_eq!(project.lines("out"), ["got new"]);
 }
 

@@ -131,7 +131,7 @@ fn no_log_shows_modes_and_its_plan_applies() {
     let project = Project::with_tasks(NO_LOG_TASKS);
     let plan = project.run(0, "plan --out plan.json");
     assert!(plan.contains("private  mode 0700, owner "), "{plan}");
-    assert!(plan.contains("two  mode 0640, owner "), "{plan}");
+    assert!(plan.contains("two  content \"(sensitive)\", mode 0640, owner "), "{plan}");
     let applied = project.run(0, "apply -v --diff plan.json");
     assert!(!format!("{plan}{applied}{:?}", project.lines("plan.json")).contains("canary"));
     assert_eq!(project.lines("hidden"), ["canary"]);

@@ -130,10 +130,7 @@ fn the_apply_of_a_failed_plan_ends_where_the_plan_did() {
     - copy: {dest: after, content: text}",
     );
     let plan = project.run(3, "plan --out plan.json");
-    assert!(
-        plan.contains("Saved, but the plan failed") && !plan.contains("does exactly this"),
-        "{plan}"
-    );
+    assert!(plan.contains("Saved, but the plan failed") && !plan.contains("Saved: "), "{plan}");
     project.run(5, "apply plan.json");
     assert!(project.path("before").exists() && !project.path("after").exists());
 }

@@ -91,8 +91,7 @@ fn mask_times(output: &str) -> String {
 fn reviewed_plan_is_applied_once() {
     let site = Site::new();
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
-    let planned =
-        planned.strip_suffix("\nSaved: `engine apply plan.json` does exactly this.").unwrap();
+    assert!(planned.ends_with("\nSaved: `engine apply plan.json` does no more than this."));
     let (planned, _) = planned.split_once("\nhint: this plan did not run").unwrap();
     assert_eq!(
         site.engine(&["show", "plan.json"]),

@@ -264,10 +264,8 @@ impl Overlay {
     }
 
     /// Returns the description of the earlier planned package that most likely provides `object`.
-    /// Ties go to the first package.
     pub(crate) fn package_providing(&self, object: HostObject<'_>) -> Option<&str> {
         likeliest_package(&self.possible_creators, &CreatorQuery::of(object))
-            .map(|creator| creator.description.as_str())
     }
 
     /// Returns the description of a planned action that may create `object`, skipping the actions
@@ -295,19 +293,7 @@ impl Overlay {
             likeliest_package(self.possible_creators.get(first_index..).unwrap_or_default(), &query)
         };
         let is_package = matches!(most_specific.effects, PossibleEffects::Package(_));
-        // Nothing indicates which of several packages brings a database or a server.
-        let is_package_creator =
-            |c: &&PossibleCreator| matches!(c.effects, PossibleEffects::Package(_));
-        if is_package
-            && matches!(object, HostObject::Other)
-            && self.possible_creators.iter().filter(is_package_creator).nth(1).is_some()
-        {
-            return Some("an earlier package");
-        }
-        Some(
-            &if is_package { likeliest().unwrap_or(most_specific) } else { most_specific }
-                .description,
-        )
+        is_package.then(likeliest).flatten().or(Some(&most_specific.description))
     }
 
     /// Returns the descriptions of the earlier planned commands that may have any effect.

@@ -119,7 +119,7 @@ const READ_ONLY: [&str; 40] = [
     "openssl version",
     "ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub",
     "perl -e 'print $^V'",
-    "crontab -l 2>&1 || true",
+    "grep -rl root /etc/cron.d | sort",
     "bash -c 'wc -l <<<\"$(seq 20000)\"'",
 ];
 
@@ -163,7 +163,7 @@ fn commands_with_side_effects_change_nothing_and_are_unknown() {
     let reasons = ["it tried to ", "it tried the ", "it left a process"]
         .map(|reason| text.matches(&format!("result is known after apply: {reason}")).count());
     assert_eq!(reasons.iter().sum::<usize>(), commands.len(), "{text}");
-    assert_eq!(text.matches("+output: (known after apply)").count(), commands.len(), "{text}");
+    assert_eq!(text.matches("output: (known after apply)").count(), commands.len(), "{text}");
 }
 
 #[test]

@@ -300,7 +300,7 @@ fn write_resource(
             new_content = Some(content);
             continue;
         }
-        if let Some(mut text) = outline::changed_lines(field) {
+        if let Some(mut text) = outline::changed_lines(change.action, field) {
             if outline::is_argument_diff(change, field) {
                 text.insert_str(0, &format!("{}:\n", escape_single_line(&field.name)));
             }

@@ -431,7 +431,8 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
     let is_digest = |field: &PlannedField| {
         matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_displayed_digest)
     };
-    let is_text = |field: &PlannedField| changed_lines(field).is_some() && !is_digest(field);
+    let is_text =
+        |field: &PlannedField| changed_lines(Action::Create, field).is_some() && !is_digest(field);
     let is_truncatable = |change: &PlannedChange| {
         change.action == Action::Create && !change.fields.iter().any(is_text)
     };
@@ -584,7 +585,7 @@ pub(crate) fn field_diff(field: &PlannedField) -> Option<Cow<'_, str>> {
 /// Returns a field's diff, or a file's `content`, as `+` and `-` lines. Content that is added or
 /// removed entirely has no hunk header. Returns `None` if the field should be shown as plain
 /// values.
-pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
+pub(crate) fn changed_lines(action: Action, field: &PlannedField) -> Option<String> {
     if let Some(diff) = field_diff(field) {
         let (header, lines) = diff.split_once('\n').unwrap_or(("", &diff));
         let is_whole =
@@ -605,7 +606,9 @@ pub(crate) fn changed_lines(field: &PlannedField) -> Option<String> {
     {
         return None;
     }
-    let before = if is_unknown(&field.before) { String::new() } else { line('-', &field.before)? };
+    // `no_log` also hides the missing old content of a new file.
+    let has_old_content = action != Action::Create && !is_unknown(&field.before);
+    let before = if has_old_content { line('-', &field.before)? } else { String::new() };
     Some(before + &line('+', &field.after)?).filter(|text| !text.is_empty())
 }
 

@@ -43,7 +43,7 @@ impl Attributes {
                 attributes.new_content = Some(content);
                 continue;
             }
-            if let Some(text) = outline::changed_lines(field) {
+            if let Some(text) = outline::changed_lines(change.action, field) {
                 let shortened = if shows_context {
                     None
                 } else {

@@ -93,6 +93,8 @@ pub(crate) struct UncertainInclude {
     pub(crate) parent: Option<Arc<UncertainInclude>>,
     /// In an offline run, the conditions of this include and of those around it.
     pub(crate) conditions: Vec<Identity>,
+    /// False if it has an include whose tasks the plan cannot list.
+    pub(crate) is_fully_planned: AtomicBool,
 }
 
 /// Returns the variable scope of a step on a host.

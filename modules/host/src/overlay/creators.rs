@@ -206,21 +206,26 @@ impl PossibleEffects {
     }
 }
 
-/// Returns the package that most likely provides the queried object. Ties go to the first package.
+/// Returns a noun phrase for the package that most likely provides the queried object. It names no
+/// package if there are several and the evidence is weak.
 pub(crate) fn likeliest_package<'m>(
     creators: &'m [PossibleCreator],
     query: &CreatorQuery<'_>,
-) -> Option<&'m PossibleCreator> {
-    let mut best: Option<(MatchStrength, &PossibleCreator)> = None;
+) -> Option<&'m str> {
+    let (mut best, mut package_count): (Option<(MatchStrength, &str)>, usize) = (None, 0);
     for creator in creators {
-        if let PossibleEffects::Package(package) = &creator.effects
-            && let Some(match_strength) = package.creation_likelihood(query)
+        let PossibleEffects::Package(package) = &creator.effects else { continue };
+        package_count += 1;
+        if let Some(match_strength) = package.creation_likelihood(query)
             && best.is_none_or(|(best_strength, _)| match_strength > best_strength)
         {
-            best = Some((match_strength, creator));
+            best = Some((match_strength, &creator.description));
         }
     }
-    best.map(|(_, creator)| creator)
+    best.map(|(strength, description)| match strength {
+        MatchStrength::SimilarName if package_count > 1 => "an earlier package",
+        _ => description,
+    })
 }
 
 /// Returns true if `file` is named like the unit's file or its template, ignoring the extension and

@@ -175,7 +175,7 @@ fn a_fresh_host_can_be_queried_for_a_unit() {
         json!({"systemd": {"name": "not-installed"}, "register": "unit"}),
         json!({"template": {"src": "header.j2", "dest": "/root/header"}}),
     ];
-    assert_shows(&plan(&site, &tasks, &[]), &["+ file /root/header"], &[]);
+    assert_shows(&plan(&site, &tasks, &[]), &["by root, inactive"], &[]);
     site.engine(&["apply", "plan.json"]);
     assert_eq!(site.hosts.sh(0, "cat /root/header").trim(), "by root, inactive");
 }
@@ -191,11 +191,14 @@ printf 7 | dd of=/srv/rpms/noarch/forged-1-1.noarch.rpm bs=1 seek=20 conv=notrun
 systemd-run -q -p StandardError=append:/run/requests python3 -m http.server -b 127.0.0.1 -d /srv/rpms 8000
 printf '[own]\nname=own\nbaseurl=http://127.0.0.1:8000\ngpgcheck=0\n' >/etc/yum.repos.d/own.repo"#;
 
-/// Signs `lib` and `web` with a key that the repository offers, but that rpm has not imported.
-const SIGN_RPMS: &str = r#"set -e; export GNUPGHOME=/run/keys; mkdir -m 700 $GNUPGHOME
+/// Requires signatures by a key that the repository offers, but that rpm has not imported.
+const REQUIRE_SIGNATURES: &str = r#"set -e; export GNUPGHOME=/run/keys; mkdir -m 700 $GNUPGHOME
 gpg -q --batch --passphrase '' --quick-generate-key packager rsa2048 2>/dev/null; gpg -a --export >/srv/key
+sed -i 's/gpgcheck=0/gpgcheck=1/; $a gpgkey=file:///srv/key' /etc/yum.repos.d/own.repo"#;
+
+const SIGN_RPMS: &str = r#"set -e; export GNUPGHOME=/run/keys
 rpmsign --define '_gpg_name packager' --define '__gpg /usr/bin/gpg' --addsign /srv/rpms/noarch/[lw]*.rpm >/dev/null 2>&1; createrepo_c -q /srv/rpms
-sed -i '$a gpgkey=file:///srv/key' /etc/yum.repos.d/own.repo; dnf -q --refresh makecache"#;
+dnf -q --refresh makecache"#;
 
 #[test]
 #[ignore = "needs test hosts"]
@@ -216,7 +219,7 @@ fn an_observing_plan_reads_the_rpms_that_it_installs() {
     let forged = [dnf("forged"), set_port("/etc/forged/main.conf")];
     assert_shows(&plan(&site, &forged, &["--observe"]), &["files of forged,"], &["-port 1"]);
 
-    site.hosts.sh(0, "sed -i s/gpgcheck=0/gpgcheck=1/ /etc/yum.repos.d/own.repo");
+    site.hosts.sh(0, REQUIRE_SIGNATURES);
     let unsigned = plan(&site, &tasks, &["--observe"]);
     assert_shows(&unsigned, &["files of web,", "GPG check FAILED"], &["-port 1"]);
 

@@ -74,6 +74,7 @@ fn long_structures_are_shown_as_yaml() {
     };
     let diff_of = |before: Value, after: Value| {
         changed_lines(
+            Action::Update,
             &change(Action::Update, "Service", "web", &[("spec.ports", before, after)]).fields[0],
         )
     };

@@ -152,6 +152,10 @@ pub(crate) async fn send_with_journal_step(
     {
         ctx.run.progress.record_observable_command();
     }
+    // The output of a command that may not run is of no use.
+    let is_observed = ctx.run.options.observes
+        && is_observable
+        && !(conditional_task.is_some() && traits.runs_command);
     let arguments_text = if ctx.run.mode.is_apply() || live || is_declared_read_only {
         None
     } else {
@@ -171,10 +175,7 @@ pub(crate) async fn send_with_journal_step(
         task_id: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
         is_before_any_change: !ctx.run.mode.is_apply()
             && ctx.run.progress.has_no_possible_effects(),
-        // The output of a command that may not run is of no use.
-        observes: ctx.run.options.observes
-            && is_observable
-            && !(conditional_task.is_some() && traits.runs_command),
+        observes: is_observed,
         conditional_task: conditional_task.clone(),
         environment,
         directory: working_directory(ctx, target),
@@ -275,6 +276,11 @@ pub(crate) async fn send_with_journal_step(
         ctx.record_unevaluated();
     }
     let Completion { mut response, undo_failure, .. } = result?;
+    if is_observed && is_declared_read_only && traits.only_runs_program && !live {
+        // A plan lists its warnings apart from the tasks.
+        let name = &ctx.task_info.name;
+        response.warnings.iter_mut().for_each(|text| *text = format!("{name}: {text}"));
+    }
     rules::record_protection_refusal(ctx, &response);
     ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
     if live && response.changes.iter().any(|change| change.action == Action::Run) {

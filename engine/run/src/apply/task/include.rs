@@ -17,12 +17,14 @@ use language::locks::lock;
 use language::source::SourceLocation;
 use language::template::Condition;
 use language::yaml::Node;
+use plan::event::Changed;
 use playbook::{Item, Vars, short_name};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::path::Path;
 use std::sync::Arc;
 
+use unknown::PlannedInclude;
 pub(crate) use unknown::plan_uncertain_include;
 
 /// Evaluates an include on a host, and stores the request until all hosts have reached the include.
@@ -64,15 +66,14 @@ pub(crate) async fn request_include(
         }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
         Ok(IncludeDecision::Unknown(reason)) => {
-            let possibly_set_variables = if !ctx.run.mode.is_apply() && ctx.start().await {
-                plan_uncertain_include(ctx, step).await
-            } else {
-                Vec::new()
-            };
-            TaskOutcome {
-                possibly_set_variables,
-                ..TaskOutcome::unknown(&ctx.task_info.name, reason)
+            let outcome = TaskOutcome::unknown(&ctx.task_info.name, reason);
+            if ctx.run.mode.is_apply() || !ctx.start().await {
+                return outcome;
             }
+            let PlannedInclude { may_set, is_complete } = plan_uncertain_include(ctx, step).await;
+            // An unknown change would let the apply run any tasks here.
+            let changed = if is_complete { Changed::No } else { outcome.changed };
+            TaskOutcome { possibly_set_variables: may_set, changed, ..outcome }
         }
         Err(error) => failed_outcome(ctx, &error),
     }

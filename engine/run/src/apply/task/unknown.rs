@@ -26,6 +26,7 @@ use protocol::change::Change;
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
@@ -163,8 +164,10 @@ pub(crate) async fn plan_possible_rescue(
     let may_be_reached = run.progress.may_rescue(host, &step.context.sections);
     let describe = async {
         if step.is_include() {
-            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.task_info.name, reason.into()), &[]);
-            Box::pin(include::plan_uncertain_include(&ctx, step)).await;
+            if !Box::pin(include::plan_uncertain_include(&ctx, step)).await.is_complete {
+                let outcome = TaskOutcome::unknown(&ctx.task_info.name, reason.into());
+                ctx.report_possible_run(&outcome, &[]);
+            }
         } else {
             ctx.plan_possible_task(reason, may_be_reached).await;
         }
@@ -213,7 +216,9 @@ pub(crate) async fn plan_possibly_included_task(
         return ctx.mark_variables_unknown(ctx.possibly_registered().collect());
     }
     if step.is_include() {
-        return Box::pin(include::plan_uncertain_include(&ctx, step)).await;
+        let nested = Box::pin(include::plan_uncertain_include(&ctx, step)).await;
+        uncertain_include.is_fully_planned.fetch_and(nested.is_complete, Ordering::Relaxed);
+        return nested.may_set;
     }
     ctx.plan_possible_task(&format!("runs only if {} is included", uncertain_include.name), true)
         .await

@@ -18,65 +18,83 @@ use playbook::{search, short_name};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// What a plan has found out about an uncertain include.
+#[derive(Default)]
+pub(crate) struct PlannedInclude {
+    /// The variables that its tasks may set, each with its origin.
+    pub(crate) may_set: Vec<(UncertainNames, String)>,
+    /// True if the plan lists every task that the apply may include, as the apply will identify it.
+    pub(crate) is_complete: bool,
+}
 
 /// In a plan, marks everything that the tasks of an uncertain include could set, notify or change
-/// as unknown. Returns those variables, each with its origin.
-pub(crate) async fn plan_uncertain_include(
-    ctx: &TaskContext<'_>,
-    step: &Step,
-) -> Vec<(UncertainNames, String)> {
-    let Some(requests) = without_executing(|| possible_requests(ctx, step)) else {
+/// as unknown.
+pub(crate) async fn plan_uncertain_include(ctx: &TaskContext<'_>, step: &Step) -> PlannedInclude {
+    let Some((requests, are_exact)) = without_executing(|| possible_requests(ctx, step)) else {
         return mark_all_unknown(ctx).await;
     };
-    let mut may_set = Vec::new();
+    let is_complete = are_exact && ctx.run.mode.predicts_apply();
+    let mut planned = PlannedInclude { may_set: Vec::new(), is_complete };
     for request in requests {
-        may_set.extend(expand_possible_include(ctx, step, &request).await);
+        let PlannedInclude { may_set, is_complete } =
+            expand_possible_include(ctx, step, &request).await;
+        planned.may_set.extend(may_set);
+        planned.is_complete &= is_complete;
     }
-    may_set
+    planned
 }
 
 /// Marks all the host's variables and resources as unknown, for an include whose content is unknown
-/// at plan time. Returns that marker with its origin.
-async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
-    if ctx.run.mode.is_offline() {
+/// at plan time.
+async fn mark_all_unknown(ctx: &TaskContext<'_>) -> PlannedInclude {
+    let origin = if ctx.run.mode.is_offline() {
         offline::declare_unknown_include(ctx);
         offline::commit_declarations(ctx);
-        return ctx.mark_variables_unknown(vec![(
-            UncertainNames::Any,
-            "which an include may set".into(),
-        )]);
-    }
-    let task_label = format!("the task `{}`", ctx.task_info.name);
-    mark_changes_unknown(ctx, &ctx.scope, &Map::default(), &task_label).await;
-    ctx.mark_variables_unknown(vec![(UncertainNames::Any, format!("which {task_label} may set"))])
+        "which an include may set".to_owned()
+    } else {
+        let task_label = format!("the task `{}`", ctx.task_info.name);
+        mark_changes_unknown(ctx, &ctx.scope, &Map::default(), &task_label).await;
+        format!("which {task_label} may set")
+    };
+    let may_set = ctx.mark_variables_unknown(vec![(UncertainNames::Any, origin)]);
+    PlannedInclude { may_set, is_complete: false }
 }
 
-/// Returns every request that the include may make, or `None` if it could include any file or role.
-fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRequest>> {
+/// Returns every request that the include may make, and whether its items and files are known.
+/// Returns `None` if it could include any file or role.
+fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<(Vec<IncludeRequest>, bool)> {
+    let mut are_exact = true;
     let item_scopes: Vec<(HostScope, Map)> = match &ctx.task.looped {
         None => vec![(ctx.scope.clone(), Map::default())],
         Some(task_loop) => {
             let control = ctx.read_loop_control().ok()?;
             let items = match ctx.loop_items(task_loop).ok()? {
                 LoopItems::Known(items) => items,
-                LoopItems::Unknown(cause) => vec![Value::unknown(cause)],
+                LoopItems::Unknown(cause) => {
+                    are_exact = false;
+                    vec![Value::unknown(cause)]
+                }
             };
             let locals = (0..items.len()).map(|number| control.loop_variables(&items, number));
             locals.map(|locals| (ctx.scope.with_locals(locals.clone()), locals)).collect()
         }
     };
     let mut requests = Vec::new();
-    for (scope, locals) in item_scopes {
+    for (item_index, (scope, locals)) in item_scopes.into_iter().enumerate() {
         if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &scope), Ok((Condition::False, _)))
         {
             continue;
         }
         let args = render_arguments(ctx, &scope).ok()?;
+        are_exact &= args.values().all(|value| value.first_unknown().is_none());
         for args in arguments_per_candidate(ctx, &scope, args)? {
-            requests.push(resolve_include(ctx, step, &scope, locals.clone(), &args).ok()?);
+            let request = resolve_include(ctx, step, &scope, locals.clone(), &args).ok()?;
+            requests.push(IncludeRequest { item_index, ..request });
         }
     }
-    Some(requests)
+    Some((requests, are_exact))
 }
 
 /// Returns the include's arguments once for each file that its name may resolve to.
@@ -137,19 +155,19 @@ fn file_name_glob(ctx: &TaskContext<'_>, scope: &HostScope, name_node: &Node) ->
 }
 
 /// Expands one file or role that may be included, and marks what its tasks could set or change as
-/// unknown. Returns those variables, each with its origin.
+/// unknown.
 async fn expand_possible_include(
     ctx: &TaskContext<'_>,
     step: &Step,
     request: &IncludeRequest,
-) -> Vec<(UncertainNames, String)> {
+) -> PlannedInclude {
     if std::iter::successors(ctx.uncertain_include.as_ref(), |uncertain_include| {
         uncertain_include.parent.as_ref()
     })
     .any(|uncertain_include| uncertain_include.key == request.key)
     {
         // The file includes itself and has already been processed.
-        return Vec::new();
+        return PlannedInclude::default();
     }
     let name = match &request.include_target {
         IncludeTarget::Tasks(path) => {
@@ -200,9 +218,11 @@ async fn expand_possible_include(
         key: request.key.clone(),
         parent: ctx.uncertain_include.clone(),
         conditions: offline::possible_include_conditions(ctx, request),
+        is_fully_planned: AtomicBool::new(true),
     });
     for step in &expansion.steps {
         may_set.extend(unknown::plan_possibly_included_task(ctx, step, &uncertain_include).await);
     }
-    may_set
+    let is_complete = uncertain_include.is_fully_planned.load(Ordering::Relaxed);
+    PlannedInclude { may_set, is_complete }
 }
