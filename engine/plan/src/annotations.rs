@@ -146,7 +146,7 @@ impl Annotations {
     pub fn allowance(&self) -> Option<[&'static str; 2]> {
         let mut calls = self.calls.iter().flatten();
         calls.any(|entry| entry.call.grant == Grant::DeclaredState).then_some([
-            "After a command, package, service or Python module, a task may also bring its",
+            "After a step with unlisted effects, such as a command, a task may also bring its",
             "resource to the declared state, but remove nothing more. `--strict` forbids it.",
         ])
     }

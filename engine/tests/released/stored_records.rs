@@ -1,5 +1,5 @@
 //! The records that commit 9a7c455f wrote still work: ledger 2, undo data 1, journals, pending
-//! handlers and fact snapshots.
+//! handlers, fact snapshots and saved plans.
 
 use crate::support::project::Project;
 use std::fs::Permissions;
@@ -125,4 +125,18 @@ fn a_diff_uses_the_snapshot() {
     project.write("site.yaml", site);
     let (_, output) = project.try_run("diff -i hosts --base HEAD --snapshot snapshot.json", &[]);
     assert!(output.contains("exists=True"), "{output}");
+}
+
+#[test]
+fn a_saved_plan_with_hidden_and_conditional_tasks_is_applied() {
+    let project = project_from("saved-plan");
+    ["secret", "conditional", "same", "included"]
+        .iter()
+        .for_each(|name| project.write(name, "before"));
+    std::fs::set_permissions(project.path("secret"), Permissions::from_mode(0o600)).unwrap();
+    let output = project.run(0, "apply plan.json");
+    for name in ["secret", "conditional", "included", "name-x"] {
+        assert_eq!(project.lines(name), ["after"], "{output}");
+    }
+    assert!(project.path("handled").exists(), "{output}");
 }

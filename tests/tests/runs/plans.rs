@@ -354,3 +354,38 @@ fn a_saved_plan_applies_although_passing_state_has_changed() {
         "active\nactive\nactive\n2\n"
     );
 }
+
+/// The later tasks undo a part of the first, under other names.
+const OVERLAPPING: &str = r#"
+- hosts: all
+  become: true
+  tasks:
+    - ufw: {rule: allow, port: 22, proto: tcp, delete: true}
+    - ufw: {rule: allow, port: 22, proto: tcp, src: 0.0.0.0/0, comment: ssh}
+    - ufw: {rule: allow, port: 22, proto: tcp, src: "::/0"}
+    - ufw: {rule: allow, port: 80, proto: tcp}
+    - hostname: {name: shop.example.org}
+- hosts: all
+  become: true
+  tasks:
+    - copy: {dest: /srv/names, content: "{{ ansible_facts.hostname }} {{ ansible_facts.fqdn }}"}
+"#;
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_plan_follows_firewall_rules_and_host_names_through_earlier_tasks() {
+    let hosts = Hosts::for_test(1, &["ufw", "iptables"]);
+    hosts.sh(0, "ufw allow 22/tcp; ufw allow from 0.0.0.0/0 to any port 80 proto tcp");
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
+    write("hosts.yaml", &hosts.inventory("ubuntu"));
+    write("site.yaml", OVERLAPPING);
+    let engine = |args: &[&str]| Program::engine(args, directory.path(), directory.path()).run();
+
+    engine(&["plan", "-i", "hosts.yaml", "--strict", "--out", "plan.json"]).expect_exit(0);
+    engine(&["apply", "--yes", "plan.json"]).expect_exit(0);
+    assert_eq!(
+        hosts.sh(0, "cd /etc/ufw; grep -c '^### tuple' user.rules user6.rules; cat /srv/names"),
+        "user.rules:2\nuser6.rules:2\nshop shop.example.org"
+    );
+}

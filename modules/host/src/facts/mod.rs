@@ -243,6 +243,7 @@ impl Host {
                 Subset::Min => {
                     platform::gather(&mut facts);
                     self.add_fqdn_from_resolver(&mut facts);
+                    self.apply_planned_names(&mut facts);
                     if facts
                         .get("service_mgr")
                         .is_some_and(|manager| manager.as_str() == Some("systemd"))

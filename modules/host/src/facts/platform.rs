@@ -6,6 +6,7 @@ use crate::packages::PackageManager;
 use crate::processes::environment::CivilTime;
 use crate::services::systemd::Scope;
 use crate::{Command, Host};
+use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::path::Path;
@@ -441,6 +442,26 @@ impl Host {
         if let Some(fqdn) = names.find(|name| name.contains('.') && !name.starts_with("localhost"))
         {
             set_fqdn_facts(facts, fqdn);
+        }
+    }
+
+    /// In a plan, corrects the host's names if an earlier task changes them.
+    pub(super) fn apply_planned_names(&mut self, facts: &mut Facts) {
+        let nodename = self.planned_state(Kind::Hostname.name(), "").map(|name| name.to_string());
+        let changes_hosts_file = !self.is_live()
+            && self.overlay().changed_paths().any(|path| path == Path::new("/etc/hosts"));
+        if nodename.is_some() || changes_hosts_file {
+            for name in ["domain", "fqdn"] {
+                insert_fact(
+                    facts,
+                    name,
+                    Value::unknown(format!("the new value of ansible_{name}")),
+                );
+            }
+        }
+        if let Some(nodename) = nodename {
+            insert_fact(facts, "hostname", nodename.split('.').next().unwrap_or_default());
+            insert_fact(facts, "nodename", nodename);
         }
     }
 

@@ -7,6 +7,7 @@ use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::model::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -308,17 +309,18 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
         .extend(rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule));
     let dry_run_command =
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry_run_argv) };
+    let name = rule_name(args, rule);
     let observe = |host: &mut Host| {
         let output = host.query(&dry_run_command)?.require_success("ufw rejected the rule")?;
         let text = output.stdout_text() + &output.stderr_text();
-        Ok(if text.contains("Skipping adding existing rule") {
-            present_value.clone()
-        } else {
-            Value::Null
-        })
+        // A rule for any address is one rule per address family. The dry run prints the rule file of
+        // each family that lacks it.
+        let is_incomplete = text.contains("### RULES ###") || is_removal_planned(&name, host);
+        let is_present =
+            text.contains("Skipping adding existing rule") && (args.delete || !is_incomplete);
+        Ok(if is_present { present_value.clone() } else { Value::Null })
     };
     let build_commands = |_: &Value| vec![Command::new(rule_command(args, &rule_argv))];
-    let name = rule_name(args, rule);
     host.converge_setting(
         Setting { kind: "firewall rule", name: &name, field: "state" },
         &wanted,
@@ -326,6 +328,26 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
         build_commands,
     )
     .map(|_| ())
+}
+
+/// Returns true if the plan deletes all or part of the rule `name`, under any of its names.
+fn is_removal_planned(name: &str, host: &mut Host) -> bool {
+    host.planned_resources(Kind::UfwRule.name()).iter().any(|(key, state)| {
+        let other = key.strip_suffix(" state").unwrap_or(key);
+        matches!(state, Value::Null) && rules_overlap(name, other)
+    })
+}
+
+/// Returns true if two rule names differ only in their comments, or in that one of them has `any`
+/// for all addresses of one family.
+fn rules_overlap(first: &str, second: &str) -> bool {
+    let words = |name| str::split(name, ' ').take_while(|word| *word != "comment");
+    let is_all_addresses = |word| matches!(word, "0.0.0.0/0" | "::/0");
+    words(first).count() == words(second).count()
+        && words(first).zip(words(second)).all(|pair| match pair {
+            ("any", word) | (word, "any") if is_all_addresses(word) => true,
+            (first, second) => first == second,
+        })
 }
 
 /// Counts ufw's IPv4 and IPv6 rules. `ufw status` lists none while the firewall is inactive, so

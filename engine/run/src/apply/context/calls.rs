@@ -142,14 +142,15 @@ impl TaskContext<'_> {
     }
 }
 
-/// Returns true if a task may change more than the plan lists: it runs a program, or it may not run
-/// as planned.
+/// Returns true if a task may change more than the plan lists: it runs a program, removes something
+/// that other resources may be part of, or may not run as planned.
 fn has_unlisted_effects(outcome: &TaskOutcome) -> bool {
-    let runs_program = |change: &Change| {
+    let reaches_further = |change: &Change| {
         change.action == Action::Run
+            || change.action == Action::Delete && !Kind::of(&change.kind).is_path()
             || change.starts_service()
             || Kind::of(&change.kind).runs_foreign_code()
     };
     outcome.status == Status::Unknown && outcome.changed != Changed::No
-        || outcome.changes.iter().any(runs_program)
+        || outcome.changes.iter().any(reaches_further)
 }
