@@ -277,6 +277,8 @@ def compare(
         check_planned_changes(entries, changes, paths, after, result)
 
     unknown_tasks = {entry.task for entry in entries if entry.kind == "unknown"}
+    # A new package's file may be a link that a later task replaces, so that neither snapshot leads to its target.
+    tasks_on_new_files = {task["name"] for task, row in rows if any(change.get("brought_by") for change in row.get("changes", []))}
     allowed_tasks = {use.task for use in output.allowance_uses}
     # An allowed change has the same effects as a planned one.
     allowed = [Entry(change.task, change.action, change.kind, change.name) for change in applied if change.task in allowed_tasks]
@@ -287,6 +289,8 @@ def compare(
             continue
         if task in allowed_tasks:
             findings = result.from_allowance
+        elif task in tasks_on_new_files and coverage.explains(path):
+            findings = result.not_verified
         else:
             findings = result.from_unknown_tasks if task in unknown_tasks else result.unexplained
         findings[path] = f"{changes[path]}; the apply reported it for task {task!r}"

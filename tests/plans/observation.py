@@ -25,7 +25,8 @@ def is_matched_by_task(entry: Entry) -> bool:
 
 def compare_with_next_apply(plan: dict[str, Any], output: ApplyOutput) -> Observation:
     result = Observation()
-    applied_resources = {(change.host, change.kind, change.name) for change in output.changes}
+    # A kind may have several words, so the output does not show where the name starts.
+    applied_resources = {(change.host, f"{change.kind} {change.name}") for change in output.changes}
     planned_resources, planned_tasks = set(), set()
     seen = set()
     for task, host, row in plan_rows(plan):
@@ -33,8 +34,8 @@ def compare_with_next_apply(plan: dict[str, Any], output: ApplyOutput) -> Observ
             if entry.kind == "unknown" and row.get("changes"):
                 # The placeholder that follows stands for the task.
                 continue
-            planned_resources.add((host, entry.kind, entry.name))
-            is_applied = (host, entry.kind, entry.name) in applied_resources
+            planned_resources.add((host, f"{entry.kind} {entry.name}"))
+            is_applied = (host, f"{entry.kind} {entry.name}") in applied_resources
             if is_matched_by_task(entry):
                 planned_tasks.add((host, entry.task))
                 is_applied = is_applied or (host, entry.task) in output.changed_tasks
@@ -44,7 +45,7 @@ def compare_with_next_apply(plan: dict[str, Any], output: ApplyOutput) -> Observ
                 result.observed_but_not_applied[subject] = entry.task + (f"; {row['reason']}" if row.get("reason") else "")
     result.observed_entries = len(seen)
     for change in output.changes:
-        is_listed = (change.host, change.kind, change.name) in planned_resources or (change.host, change.task) in planned_tasks
+        is_listed = (change.host, f"{change.kind} {change.name}") in planned_resources or (change.host, change.task) in planned_tasks
         if not is_listed and (change.host, change.task) in output.changed_tasks:
             result.applied_but_not_observed[f"{change.host}: {change.action} {change.kind} {change.name}"] = change.task
     return result
