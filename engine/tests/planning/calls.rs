@@ -308,3 +308,31 @@ fn shell_quotes_the_words_of_argv() {
     project.run(0, "apply plan.json");
     assert!(["a b", "$HOME;", "1"].iter().all(|name| project.path(name).exists()));
 }
+
+#[test]
+fn a_lookup_that_may_find_nothing_may_fail() {
+    let project = Project::with_tasks(
+        "
+    - command: sh installer
+    - {getent: {database: passwd, key: no-such-user}, ignore_errors: true, register: account}
+    - {copy: {dest: out, content: missing}, when: account.failed}",
+    );
+    project.write("installer", "");
+    project.run(0, "plan --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!(read(&project, "out"), "missing");
+}
+
+#[test]
+fn a_missing_file_is_removed_only_after_a_command_that_names_it() {
+    for (earlier, is_listed) in [
+        ("command: xargs -a default.list", false),
+        ("user: {name: 'a{{ probe.stdout }}'}", false),
+        ("command: xargs -a list default.conf", true),
+    ] {
+        let removal = "file: {path: '{{ playbook_dir }}/default.conf', state: absent}";
+        let project = Project::with_tasks(&format!("{PROBE}\n    - {earlier}\n    - {removal}"));
+        let plan = project.run(0, "plan");
+        assert_eq!(plan.contains("- file "), is_listed, "{plan}");
+    }
+}

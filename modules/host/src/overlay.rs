@@ -232,11 +232,22 @@ impl Overlay {
     /// Returns the description of an earlier planned action that may create `object`, which the
     /// host lacks. `None` means it will still be missing.
     pub fn possible_creator_of(&self, object: HostObject<'_>) -> Option<&str> {
-        let first_index = match object {
-            HostObject::Path(path) => self.first_relevant_creator_index(path),
-            _ => 0,
-        };
-        self.creator_since(first_index, object)
+        match object {
+            HostObject::Path(path) => self
+                .creator_since(self.first_relevant_creator_index(path), object)
+                .or_else(|| self.package_in_presumed_directory(path)),
+            _ => self.creator_since(0, object),
+        }
+    }
+
+    /// Returns the package that may create `path` in a directory that is only presumed to be new.
+    fn package_in_presumed_directory(&self, path: &Path) -> Option<&str> {
+        let is_presumed = |at: &&Path| self.presumed_empty.contains(*at);
+        path.ancestors().skip(1).find(is_presumed)?;
+        let certain = path.ancestors().filter(|at| !is_presumed(at));
+        let first_index = certain.filter_map(|at| self.emptied_paths.get(at)).max();
+        let creators = self.possible_creators.get(first_index.copied().unwrap_or_default()..)?;
+        likeliest_package(creators, &CreatorQuery::of(HostObject::Path(path)))
     }
 
     /// Returns the index of the first action in `possible_creators` that may have created `path`.

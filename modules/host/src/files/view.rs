@@ -304,7 +304,7 @@ impl Files<'_> {
         Ok(!self.host.live
             && self.stat_resolved(&resolved)?.is_none()
             && !overlay.unknown_content.contains_key(&resolved)
-            && overlay.plausible_creator_of(&resolved).is_none())
+            && overlay.related_creator_of(&resolved).is_none())
     }
 
     /// Checks that a plan knows all entries of a directory.

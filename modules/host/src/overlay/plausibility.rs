@@ -2,8 +2,8 @@
 //!
 //! An unknown program could create anything, so a plan never *fails* because of a file that one
 //! might create. But a plan that doubted every missing file after the first command would be
-//! useless, so it does that only if the command seems related to the path. If the estimate is
-//! wrong, a task may still write the file (see `plan::calls`), but not remove it.
+//! useless, so it does that only for scripts, installers and commands that name the path. If the
+//! estimate is wrong, a task may still write the file (see `plan::calls`), but not remove it.
 
 use super::Overlay;
 use super::creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects};
@@ -34,21 +34,6 @@ const INSTALLERS: [&str; 20] = [
     "zypper",
 ];
 
-/// Words that are too generic to link a command line to a path.
-const COMMON_WORDS: [&str; 14] = [
-    "bash", "bin", "conf", "config", "etc", "home", "lib", "local", "opt", "sbin", "share", "srv",
-    "usr", "var",
-];
-
-/// Splits text into the lowercase words that may identify a piece of software.
-fn keywords(text: &str) -> impl Iterator<Item = String> {
-    let all = text
-        .split(|c: char| !c.is_alphabetic())
-        .filter(|word| word.len() >= 3)
-        .map(str::to_lowercase);
-    all.filter(|word| !COMMON_WORDS.contains(&word.as_str()))
-}
-
 /// Returns true if a command line, which includes its working directory, plausibly creates a path.
 fn is_related(command: &str, path: &Path) -> bool {
     let is_script = |word: &str| {
@@ -56,11 +41,13 @@ fn is_related(command: &str, path: &Path) -> bool {
             || [".sh", ".py", ".pl", ".run"].iter().any(|suffix| word.ends_with(suffix))
     };
     let is_installer = |word: &str| INSTALLERS.contains(&word.rsplit('/').next().unwrap_or(word));
-    let path_keywords: Vec<String> = keywords(&path.to_string_lossy()).collect();
-    candidate_names(command).any(|word| is_script(word) || is_installer(word))
-        || keywords(command).any(|word| {
-            path_keywords.iter().any(|part| part.starts_with(&word) || word.starts_with(part))
-        })
+    // Too many unrelated commands name `/etc` or `/tmp`.
+    let names_path = |word: &Path| match word.is_absolute() {
+        true => path.starts_with(word) && word.iter().count() > 2,
+        false => path.ends_with(word),
+    };
+    candidate_names(command)
+        .any(|word| is_script(word) || is_installer(word) || names_path(Path::new(word)))
 }
 
 impl PossibleCreator {
@@ -78,10 +65,11 @@ impl Overlay {
     /// Returns the description of an earlier planned action that plausibly creates a missing path.
     pub(crate) fn plausible_creator_of(&self, path: &Path) -> Option<&str> {
         self.find_creator(self.first_relevant_creator_index(path), path, |_| true)
+            .or_else(|| self.package_in_presumed_directory(path))
     }
 
     /// Returns the description of an action, from `first_index` on, that is worth naming beside a
-    /// task that writes `path`. Nothing links a path to a task whose effects are wholly unknown.
+    /// task that writes or removes `path`. Nothing links a path to a task whose effects are wholly unknown.
     pub(crate) fn related_creator_since(&self, first_index: usize, path: &Path) -> Option<&str> {
         self.find_creator(first_index, path, |creator| {
             creator.command.is_some() || !matches!(creator.effects, PossibleEffects::Anything)
@@ -91,6 +79,7 @@ impl Overlay {
     /// Like `related_creator_since`, for all actions that may have created a missing path.
     pub(crate) fn related_creator_of(&self, path: &Path) -> Option<&str> {
         self.related_creator_since(self.first_relevant_creator_index(path), path)
+            .or_else(|| self.package_in_presumed_directory(path))
     }
 
     fn find_creator(

@@ -167,6 +167,22 @@ fn a_saved_plan_applies_to_paths_that_a_new_package_makes_links() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_declared_directory_may_have_the_files_of_a_new_package() {
+    let site = apt_site();
+    let tasks = [
+        install("plain"),
+        json!({"file": {"path": "/etc/plain", "state": "directory"}}),
+        json!({"stat": {"path": "/etc/plain/main.conf"}, "register": "file"}),
+        json!({"copy": {"dest": "/root/found", "content": "yes"}, "when": "file.stat.exists"}),
+        json!({"file": {"path": "/etc/plain/key", "state": "absent"}}),
+    ];
+    plan(&site, &tasks, &[]);
+    site.engine(&["apply", "plan.json"]);
+    assert_eq!(site.hosts.sh(0, "cat /root/found; test ! -e /etc/plain/key"), "yes");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn a_fresh_host_can_be_queried_for_a_unit() {
     let site = Site::on(Hosts::for_test(1, &[]), "apt-get");
     let header = "{{ 'by ' + template_uid }}, {{ unit.status.ActiveState }}\n";

@@ -39,7 +39,12 @@ impl TaskContext<'_> {
         }
         // A plan can predict failures of file changes, but not of programs.
         let runs_program = |change: &Change| !Kind::of(&change.kind).is_path();
-        let is_uncertain = may_fail(outcome) && !outcome.changes.is_empty()
+        // A lookup such as `getent` fails if it finds nothing.
+        let module = playbook::short_name(&self.task.action.module);
+        let is_lookup = outcome.value.get("ansible_facts").is_some()
+            && modules::registry::is_read_only(module)
+            && !modules::registry::traits(module).gathers_standard_facts;
+        let is_uncertain = may_fail(outcome) && (!outcome.changes.is_empty() || is_lookup)
             || !outcome.unreported.is_empty() && !self.is_observed(outcome)
             || outcome.changes.iter().any(runs_program);
         let never_fails = self
