@@ -218,7 +218,7 @@ fn changes_made_by_the_plan_itself_do_not_make_it_stale() {
 fn only_a_related_command_makes_a_file_uncertain() {
     let project = Project::with_tasks(
         "
-    - command: logger shop started
+    - command: logger shop.conf motd-is-unrelated
     - copy: {dest: shop.conf, content: text}
     - copy: {dest: motd, content: text}
     - file: {path: never, state: absent}",

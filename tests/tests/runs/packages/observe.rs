@@ -196,12 +196,12 @@ fn a_fresh_host_can_be_queried_for_a_unit() {
     assert_eq!(site.hosts.sh(0, "cat /root/header").trim(), "by root, inactive");
 }
 
-/// `web` needs `lib`, and its script edits its file. The repository is served over HTTP, so that dnf
+/// `web` needs `codec`, and its script edits its file. The repository is served over HTTP, so that dnf
 /// really downloads.
 const RPMS: &str = r#"set -e; mkdir -p /srv/rpms /etc/yum.repos.d; cd "$(mktemp -d)"
 make() { printf "Name: $1\nEpoch: 2\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\nBuildArch: noarch\n$2\n%%description\nx\n%%install\nmkdir -p %%{buildroot}/etc/$1\n(echo user a; echo port 1) >%%{buildroot}/etc/$1/main.conf\n$3\n%%files\n%%attr(644,root,adm) /etc/$1/main.conf\n" >$1.spec
   rpmbuild -bb --quiet --define "_rpmdir /srv/rpms" $1.spec >/dev/null 2>&1; }
-make lib; make forged; make web 'Requires: lib' '%%post -p <lua>\nlocal f = io.open("/etc/web/main.conf", "a"); f:write("extra"); f:close()'
+make codec; make forged; make web 'Requires: codec' '%%post -p <lua>\nlocal f = io.open("/etc/web/main.conf", "a"); f:write("extra"); f:close()'
 createrepo_c -q /srv/rpms
 printf 7 | dd of=/srv/rpms/noarch/forged-1-1.noarch.rpm bs=1 seek=20 conv=notrunc status=none
 systemd-run -q -p StandardError=append:/run/requests python3 -m http.server -b 127.0.0.1 -d /srv/rpms 8000
@@ -213,7 +213,7 @@ gpg -q --batch --passphrase '' --quick-generate-key packager rsa2048 2>/dev/null
 sed -i 's/gpgcheck=0/gpgcheck=1/; $a gpgkey=file:///srv/key' /etc/yum.repos.d/own.repo"#;
 
 const SIGN_RPMS: &str = r#"set -e; export GNUPGHOME=/run/keys
-rpmsign --define '_gpg_name packager' --define '__gpg /usr/bin/gpg' --addsign /srv/rpms/noarch/[lw]*.rpm >/dev/null 2>&1; createrepo_c -q /srv/rpms
+rpmsign --define '_gpg_name packager' --define '__gpg /usr/bin/gpg' --addsign /srv/rpms/noarch/[cw]*.rpm >/dev/null 2>&1; createrepo_c -q /srv/rpms
 dnf -q --refresh makecache"#;
 
 #[test]
@@ -226,8 +226,8 @@ fn an_observing_plan_reads_the_rpms_that_it_installs() {
     let site = Site::on(hosts, "dnf");
     let dnf = |name: &str| json!({"dnf": {"name": name}});
     let tasks = [
-        dnf("lib"),
-        json!({"stat": {"path": "/etc/lib/main.conf"}, "register": "file"}),
+        dnf("codec"),
+        json!({"stat": {"path": "/etc/codec/main.conf"}, "register": "file"}),
         json!({"copy": {"dest": "/root/facts", "content": "group {{ file.stat.gr_name }}\n"}}),
         dnf("web"),
         set_port("/etc/web/main.conf"),
