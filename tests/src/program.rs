@@ -176,7 +176,8 @@ impl Run {
             // Resources under a role or a reason are indented further, and file content further
             // still.
             let is_resource = matches!(indent, 2 | 4)
-                && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| text.starts_with(sign));
+                && ["+ ", "~ ", "- ", "! ", "? ", "x "].iter().any(|sign| text.starts_with(sign))
+                || indent == 6 && text.starts_with("? ");
             if !is_resource || !in_host_section {
                 continue;
             }

@@ -239,7 +239,7 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
         0,
         r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#,
     );
-    let refused = engine(&["apply", "plan.json"]).expect_exit(5);
+    let refused = engine(&["apply", "--strict", "plan.json"]).expect_exit(5);
     assert!(refused.err.contains("package x-f: expected no change"), "{}", refused.err);
     assert_eq!(
         hosts.sh(0, "xargs -n1 basename </run/offered").trim(),

@@ -11,7 +11,6 @@ use protocol::arguments::FromValue;
 use protocol::change::Change;
 use protocol::messages::{Response, Status};
 use protocol::model::kind::Kind;
-use protocol::model::resource::naming::{Effect, TaskArguments};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -43,7 +42,6 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
     if definition.is_none() && module != "raw" {
         return args;
     }
-    let name_arguments = if is_hidden { name_arguments(module, &args) } else { Vec::new() };
     for (name, value) in &mut args {
         let Some(name) = name.as_str().filter(|name| is_hidden || has_secret_name(name)) else {
             continue;
@@ -64,10 +62,7 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
             Value::Str(_) | Value::List(_) | Value::Map(_) => {
                 is_hidden
                     && !is_public_argument(module, name, value)
-                    && argument.is_none_or(|argument| {
-                        argument.kind != PathBuf::KIND
-                            && !(name_arguments.contains(&argument.name) && is_plain_name(value))
-                    })
+                    && argument.is_none_or(|argument| argument.kind != PathBuf::KIND)
             }
             _ => false,
         };
@@ -76,22 +71,6 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
         }
     }
     with_kubernetes_secrets_marked(module, args)
-}
-
-/// Returns the arguments from which a module builds the names of its resources, such as the user and
-/// host of a database account.
-fn name_arguments(module: &str, args: &Map) -> Vec<&'static str> {
-    let Some(definition) = modules::registry::find(module) else { return Vec::new() };
-    let task = TaskArguments::from_example((definition.arguments)(), args);
-    let resources = modules::registry::traits(definition.name).resources.resources_of(&task);
-    let lasting = resources.into_iter().filter(|resource| resource.effect != Effect::Run);
-    lasting.flat_map(|resource| resource.sources).map(|source| source.argument).collect()
-}
-
-/// Returns true for a single word, such as a user or host name. A URL or a line may hold credentials.
-fn is_plain_name(value: &Value) -> bool {
-    let is_name_char = |c: char| c.is_alphanumeric() || matches!(c, '.' | '_' | '-' | '%');
-    value.as_str().is_some_and(|text| text.chars().all(is_name_char))
 }
 
 /// Marks secrets in Kubernetes object definitions.
@@ -364,7 +343,7 @@ mod tests {
         let account = serde_json::json!({
             "user": "wordpress", "host": "web.example.org", "login_host": "localhost", "password": "localhost",
         });
-        assert_eq!(secret_names("mysql_user", account), ["password"]);
+        assert_eq!(secret_names("mysql_user", account), ["host", "password"]);
         let file = serde_json::json!({
             "dest": "/x", "owner": "www-data", "mode": "u=rw,g=r,o=", "content": "a long secret",
         });
