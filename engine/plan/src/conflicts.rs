@@ -5,6 +5,7 @@ use crate::event::{TaskInfo, TaskResult};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Diagnostic;
 use protocol::change::{Action, Change};
+use protocol::model::format1::read_gap;
 use protocol::value::Value;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -69,7 +70,7 @@ impl FileEdits {
 fn content_hashes(change: &Change) -> Option<(u64, u64)> {
     let field = change.fields.iter().find(|field| field.name == "content")?;
     let hash_text = |value: &Value| {
-        let text = value.as_str().filter(|text| *text != "(sensitive)")?;
+        let text = value.as_str().filter(|text| read_gap(text).is_none())?;
         let mut hasher = DefaultHasher::new();
         text.hash(&mut hasher);
         Some(hasher.finish())

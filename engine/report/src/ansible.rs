@@ -400,10 +400,10 @@ impl AnsibleOutput {
             ["changed_when_result", "failed_when_result", "break_when_result"]
                 .iter()
                 .any(is_error_text);
+        let is_failed_when_true = !result.hidden
+            && matches!(result.value.get("failed_when_result"), Some(Value::Bool(true)));
         let error_text = match result.hidden {
-            false if matches!(result.value.get("failed_when_result"), Some(Value::Bool(true))) => {
-                FAILED_WHEN_MESSAGE.to_owned()
-            }
+            false if is_failed_when_true => FAILED_WHEN_MESSAGE.to_owned(),
             // A condition could not be evaluated, so the module's own message is unrelated.
             false if has_condition_error => result.message.clone().unwrap_or_default(),
             true => "the message is hidden because `no_log` is set".to_owned(),
@@ -420,8 +420,8 @@ impl AnsibleOutput {
             return;
         }
         // With `failed_when`, the module itself succeeded and only the condition failed the task.
-        let failed_by_condition = error_text == FAILED_WHEN_MESSAGE
-            && result.value.get("failed_when_suppressed_exception").is_none();
+        let failed_by_condition =
+            is_failed_when_true && result.value.get("failed_when_suppressed_exception").is_none();
         let is_action = playbook::controller_actions::find(short_name(&task.module)).is_some();
         let kind = if is_action || failed_by_condition { "Action" } else { "Module" };
         let mut text = match has_diagnostic || error_text.starts_with("Task failed") {

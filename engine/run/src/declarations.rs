@@ -87,6 +87,8 @@ pub(crate) struct Attribute {
     /// Identifies the value if `display_value` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
+    /// True if no part of the value is known.
+    pub(crate) is_wholly_unknown: bool,
     /// True if reports omit the value, for example because of `diff: false`.
     pub(crate) is_withheld: bool,
 }

@@ -23,6 +23,17 @@ fn a_template_that_mentions_redaction_is_not_secret() {
 }
 
 #[test]
+fn an_argument_that_mentions_redaction_is_not_secret() {
+    let copy = r#"{dest: conf, content: "Logs show (sensitive)\nport={{ port.stdout }}\n"}"#;
+    let project = Project::with_tasks(&format!(
+        "\n  - {{command: echo 80, register: port}}\n  - copy: {copy}"
+    ));
+    project.write("conf", "port=22\n");
+    let output = project.run(0, "plan");
+    assert!(output.contains("port=22") && output.contains("port=(known after apply)"), "{output}");
+}
+
+#[test]
 fn a_colon_in_a_task_name_does_not_make_a_role() {
     let task =
         "{name: 'web : my note', command: 'false', retries: 1, delay: 0, ignore_errors: true}";

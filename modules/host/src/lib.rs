@@ -277,7 +277,7 @@ impl Host {
     /// request has no such gaps, all text is the user's own, even if it looks like a placeholder.
     #[doc(hidden)]
     pub fn has_gap(&self, text: &str) -> bool {
-        self.task.has_gaps && text.contains(protocol::value::UNKNOWN_PLACEHOLDER)
+        self.task.has_gaps && protocol::model::format1::has_unknown_part(text)
     }
 
     /// Discards the overlay, that is, all changes that the plan has simulated.

@@ -18,9 +18,10 @@ use host::unstable::{
 };
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Response, Status};
+use protocol::model::format1::has_unknown_part;
 use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::{Map, Value};
 use protocol::wire::{Completion, Mode, Operation, Permission, Request, released};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -375,7 +376,7 @@ fn execute_request(
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = has_secrets;
     host.set_has_gaps(unknown_source.is_some());
-    redacted_content.into_iter().for_each(|text| host.set_redacted_content(text));
+    redacted_content.into_iter().for_each(|text| host.set_redacted_text(text));
     host.unseen = is_result_unused;
     host.is_awaited = !is_before_any_change;
     host.set_observes(observes);
@@ -623,10 +624,11 @@ pub(super) fn plan_conditional_task(
     description: &str,
     timeout: Option<Duration>,
 ) -> Response {
-    let pattern =
-        request.args.get("name").and_then(Value::as_str).filter(|name| {
-            request.placeholder_cause.is_some() && name.contains(UNKNOWN_PLACEHOLDER)
-        });
+    let pattern = request
+        .args
+        .get("name")
+        .and_then(Value::as_str)
+        .filter(|name| request.placeholder_cause.is_some() && has_unknown_part(name));
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
     {
         host.overlay().mark_units_unknown(pattern, description);

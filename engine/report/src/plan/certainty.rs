@@ -7,8 +7,8 @@ use super::outline::TaskLabel;
 use indexmap::IndexMap;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask, Totals};
 use protocol::change::{Action, PartialContent};
+use protocol::model::format1::{Causes, has_unknown_part, read_causes};
 use protocol::model::kind::Kind;
-use protocol::value::UNKNOWN_PLACEHOLDER;
 use std::collections::HashMap;
 
 /// The maximum number of tasks listed as causes.
@@ -140,9 +140,9 @@ fn has_unknown_value(change: &PlannedChange) -> bool {
     let is_unknown = |field: &PlannedField| {
         field.partial == Some(PartialContent::Gaps)
             || !HOST_CHOSEN_FIELDS.contains(&field.name.as_str())
-                && field.after.to_json().to_string().contains(UNKNOWN_PLACEHOLDER)
+                && has_unknown_part(&field.after.to_json().to_string())
     };
-    change.name.contains(UNKNOWN_PLACEHOLDER) || change.notable_fields().any(is_unknown)
+    has_unknown_part(&change.name) || change.notable_fields().any(is_unknown)
 }
 
 /// The registered results, packages and commands of a host's earlier tasks, each with the task that
@@ -174,15 +174,9 @@ impl<'a> EarlierEffects<'a> {
     /// Returns the task behind the registered variable, package or command that `reason`
     /// mentions, if any.
     fn cause_mentioned_in(&self, reason: &str) -> Option<TaskLabel<'a>> {
-        let after = |word: &str| reason.rsplit_once(word).map(|(_, rest)| rest);
-        let result = after("depends on ").or_else(|| after("depend on ")).map(|rest| {
-            rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
-        });
-        let package = after("package ").and_then(|rest| rest.split_whitespace().next());
-        let command =
-            after(" by `").and_then(|rest| rest.rsplit_once('`')).map(|(command, _)| command);
+        let Causes { variable, package, command } = read_causes(reason);
         let candidates =
-            [(result, &self.results), (package, &self.packages), (command, &self.commands)];
+            [(variable, &self.results), (package, &self.packages), (command, &self.commands)];
         candidates.into_iter().find_map(|(name, task_by_name)| task_by_name.get(name?).copied())
     }
 }

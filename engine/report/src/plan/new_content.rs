@@ -5,7 +5,6 @@ use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, PartialContent};
 use protocol::model::format1::read_text;
 use protocol::model::kind::Kind;
-use protocol::model::text::Gap;
 use std::collections::HashMap;
 
 /// Longer content is folded.
@@ -51,8 +50,7 @@ impl NewContent {
 
     /// Returns true if the lines have placeholders, so files that look the same may differ.
     pub(crate) fn has_gaps(&self) -> bool {
-        let text = read_text(&self.lines);
-        [Gap::Unknown, Gap::Secret, Gap::Withheld].into_iter().any(|gap| text.has(gap))
+        read_text(&self.lines).has_gaps()
     }
 
     /// Returns the sentence that refers to the formatted `original` instead of repeating the lines.

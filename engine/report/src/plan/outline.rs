@@ -12,8 +12,9 @@ use indexmap::{IndexMap, IndexSet};
 use plan::unified_diff::unified;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
-use protocol::model::format1::{is_unknown, split_reason};
+use protocol::model::format1::{is_unknown, read_gap, split_reason};
 use protocol::model::kind::Kind;
+use protocol::model::text::Gap;
 use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
 use std::borrow::Cow;
@@ -69,7 +70,7 @@ impl<'a> TaskLabel<'a> {
     /// removed.
     pub(crate) fn of(task: &'a PlannedTask, directory: &str) -> TaskLabel<'a> {
         TaskLabel {
-            name: split_role(task).1,
+            name: task.role_and_name().1,
             location: task.place.strip_prefix(directory).unwrap_or(&task.place),
         }
     }
@@ -282,7 +283,7 @@ impl<'a> Outline<'a> {
                     continue;
                 };
                 let label = self.task_label(task);
-                let group = match (play.undeclared, split_role(task).0) {
+                let group = match (play.undeclared, task.role_and_name().0) {
                     (true, _) => Group::Undeclared,
                     (false, Some(role)) => Group::Role(role),
                     (false, None) => Group::Play,
@@ -377,16 +378,6 @@ fn generalize_host_names<'a>(
                 .collect(),
         )
     })
-}
-
-/// Splits a task's name into role and name. A name can itself contain a colon, so the prefix is
-/// only a role if it appears in the task's path.
-pub(crate) fn split_role(task: &PlannedTask) -> (Option<&str>, &str) {
-    let role_and_name = task.name.split_once(" : ").filter(|(role, _)| {
-        let last = role.rsplit(['/', '.']).next().unwrap_or(role);
-        task.place.split('/').any(|part| part == last)
-    });
-    role_and_name.map_or((None, &task.name), |(role, name)| (Some(role), name))
 }
 
 /// Returns the directory common to all task locations, which is the project's, if they are
@@ -548,7 +539,9 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
             (None, format_value(&field.after))
         }
         Action::Delete => (None, format_value(&field.before)),
-        _ if field.after.as_str() == Some(NOT_SHOWN) => (None, NOT_SHOWN.to_owned()),
+        _ if field.after.as_str().and_then(read_gap) == Some(Gap::Withheld) => {
+            (None, NOT_SHOWN.to_owned())
+        }
         Action::Update if !is_unknown(&field.before) => {
             (Some(format_value(&field.before)), format_value(&field.after))
         }

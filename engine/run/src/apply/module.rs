@@ -28,13 +28,13 @@ use check_mode::{
 use contract::module::Effects;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::template::{Binding, Scope};
-use language::vault::REDACTED;
 use modules::registry::unambiguous_name;
 use plan::event::Status;
 use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action as ChangeAction, Change};
 use protocol::messages::Status as WireStatus;
+use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
 use protocol::wire::{Mode, Permission, Request};
 use remote::unstable::record_uncertain_task;
@@ -48,7 +48,7 @@ pub(crate) struct ContentDisplay {
     /// depend on, and is marked as secret if those arguments contain a secret.
     pub(crate) placeholder_cause: Option<Value>,
     /// The redacted form of content with secrets.
-    pub(crate) redacted: Option<String>,
+    pub(crate) redacted: Option<Text>,
 }
 
 /// Arguments whose value is written to a file unchanged.
@@ -115,9 +115,9 @@ fn with_placeholders_for(
         let text = ctx
             .run
             .templates
-            .render_partial(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
-        has_secret |= value.has_secret() || text.contains(REDACTED);
-        *value = text.into();
+            .render_with_gaps(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
+        has_secret |= value.has_secret() || text.has(Gap::Secret);
+        *value = text.to_string().into();
     }
     Some(PartialArguments { args, has_secret })
 }
@@ -360,8 +360,9 @@ fn known_parent_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
     let path = ["path", "dest"]
         .iter()
         .any(|name| args.contains_key(*name))
-        .then(|| subject::of(ctx, scope, args))?;
-    let (directory, _) = path.split_once(UNKNOWN_PLACEHOLDER)?.0.rsplit_once('/')?;
+        .then(|| subject::with_gaps(ctx, scope, args))
+        .filter(|path| path.has(Gap::Unknown))?;
+    let (directory, _) = path.literal_prefix().rsplit_once('/')?;
     directory.starts_with('/').then(|| format!("{directory}/"))
 }
 

@@ -4,6 +4,7 @@ use super::spool::{self, Index};
 use super::{Declaration, Preflight, RecordedResult, Snapshot};
 use language::confinement::Identity;
 use language::locks::lock;
+use protocol::model::text::Text;
 use protocol::value::Value;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::{self, BufWriter, Write};
@@ -11,7 +12,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 /// The content of a file as it is compared, and the text to show instead if it cannot be shown.
-pub(crate) type FileContent = (Value, Option<Arc<str>>);
+pub(crate) type FileContent = (Value, Option<Arc<Text>>);
 
 /// Writes out what the tasks of an offline run declare.
 pub struct Collector {

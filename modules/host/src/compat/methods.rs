@@ -530,9 +530,14 @@ impl Host {
         self.mark_uncertain_values(path, result);
     }
 
+    /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
+    pub fn set_redacted_content(&mut self, text: String) {
+        self.set_redacted_text(protocol::model::format1::read_text(&text));
+    }
+
     /// Alias for `set_redacted_content`.
     pub fn show_covered(&mut self, text: String) {
-        self.set_redacted_content(text);
+        self.set_redacted_text(protocol::model::format1::read_text(&text));
     }
 
     /// Alias for `write_generated`.

@@ -4,7 +4,8 @@ use super::Overlay;
 use formats::command_line::candidate_names;
 use formats::program_path::program_name;
 use protocol::change::Change;
-use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::model::format1::read_text;
+use protocol::value::Value;
 
 const UNIT: &str = "unit";
 
@@ -14,11 +15,7 @@ const UNCERTAIN_UNITS: &str = "uncertain units";
 /// Returns true if a unit's name matches a pattern, in which placeholders for unknown values match
 /// any text. Both may omit `.service`.
 fn unit_matches(pattern: &str, name: &str) -> bool {
-    let (pattern, name) = (pattern.trim_end_matches(".service"), name.trim_end_matches(".service"));
-    match pattern.split_once(UNKNOWN_PLACEHOLDER).zip(pattern.rsplit_once(UNKNOWN_PLACEHOLDER)) {
-        Some(((prefix, _), (_, suffix))) => name.starts_with(prefix) && name.ends_with(suffix),
-        None => pattern == name,
-    }
+    read_text(pattern.trim_end_matches(".service")).matches(name.trim_end_matches(".service"))
 }
 
 impl Overlay {

@@ -8,7 +8,8 @@ mod sed;
 
 use formats::command_line::candidate_names;
 use formats::program_path::program_name;
-use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::model::format1::has_unknown_part;
+use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
@@ -50,10 +51,7 @@ impl CommandEffects {
     /// A name with a variable or `~` could be anything.
     fn add_written_path(&mut self, name: &str, working_dir: &Path) {
         match name {
-            _ if name.contains('$')
-                || name.starts_with('~')
-                || name.contains(UNKNOWN_PLACEHOLDER) =>
-            {
+            _ if name.contains('$') || name.starts_with('~') || has_unknown_part(name) => {
                 self.anything = true
             }
             "/dev/stdout" | "/dev/stderr" | "/dev/null" | "-" => {}

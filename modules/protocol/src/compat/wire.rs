@@ -6,6 +6,7 @@
 use crate::change::Action;
 use crate::ledger::Run;
 use crate::messages::{self, FULL_AGENT_BLOB_PREFIX, LATER_PACKAGES_REQUEST, Response};
+use crate::model::format1::read_text;
 use crate::model::planned::{Attribute, Certainty, Fingerprint, PlannedValue, ResourceChange};
 use crate::model::resource::ResourceId;
 use crate::model::task_permit::TaskPermit;
@@ -189,7 +190,7 @@ impl From<messages::Request> for Request {
             notified_handlers: request.owes,
             notifier: None,
             has_secrets: request.secret,
-            redacted_content: request.covered,
+            redacted_content: request.covered.as_deref().map(read_text),
             placeholder_cause: request.gaps,
             is_before_any_change: request.first,
             observes: false,
@@ -237,7 +238,7 @@ pub fn job_request(request: Request) -> messages::Request {
         only: request.targets,
         step: request.step,
         gaps: request.placeholder_cause,
-        covered: request.redacted_content,
+        covered: request.redacted_content.map(|text| text.to_string()),
         packages: request.reviewed_packages,
     }
 }

@@ -1,4 +1,5 @@
-//! Planned values in their released form, as `Change` and version 1 of the saved plan hold them.
+//! Planned values in their released form, as module arguments, `Change`, JSON output and version 1
+//! of the saved plan hold them.
 //!
 //! That form cannot change, and has only JSON values. A gap, a minimum version or a described edit
 //! is therefore written into a string. This file reads those strings, so that no other code has to.
@@ -10,9 +11,10 @@ use super::text::{Gap, Text};
 use crate::change::{Field, OR_NEWER_SUFFIX, PartialContent};
 use crate::value::{UNKNOWN_PLACEHOLDER, Value};
 
+const GAPS: [Gap; 3] = [Gap::Unknown, Gap::Secret, Gap::Withheld];
+
 /// Reads a text in which placeholders mark the gaps.
 pub fn read_text(written: &str) -> Text {
-    const GAPS: [Gap; 3] = [Gap::Unknown, Gap::Secret, Gap::Withheld];
     let (mut text, mut start) = (Text::default(), 0);
     // Every placeholder has exactly one opening parenthesis, at its start.
     for (at, _) in written.match_indices('(') {
@@ -25,6 +27,16 @@ pub fn read_text(written: &str) -> Text {
     }
     text.push_str(&written[start..]);
     text
+}
+
+/// Returns the gap that a string consists of, if any.
+pub fn read_gap(written: &str) -> Option<Gap> {
+    GAPS.into_iter().find(|gap| gap.placeholder() == written)
+}
+
+/// Returns true if a part of a string is known only after apply.
+pub fn has_unknown_part(written: &str) -> bool {
+    written.contains(UNKNOWN_PLACEHOLDER)
 }
 
 /// Reads the name of a resource. Returns `None` unless a part of it is unknown or secret.
@@ -61,6 +73,28 @@ pub fn split_reason(reason: &str) -> (&str, &str) {
         .strip_suffix(')')
         .filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
     pending_reason.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
+}
+
+/// The earlier results that the reason for an unknown result may refer to.
+pub struct Causes<'a> {
+    /// A registered variable.
+    pub variable: Option<&'a str>,
+    /// A package that the plan installs.
+    pub package: Option<&'a str>,
+    /// A command line that the plan does not run.
+    pub command: Option<&'a str>,
+}
+
+/// Reads the reason why a result is unknown.
+pub fn read_causes(reason: &str) -> Causes<'_> {
+    let after = |word: &str| reason.rsplit_once(word).map(|(_, rest)| rest);
+    let expression = after("depends on ").or_else(|| after("depend on "));
+    Causes {
+        variable: expression
+            .and_then(|rest| rest.split(|c: char| !c.is_alphanumeric() && c != '_').next()),
+        package: after("package ").and_then(|rest| rest.split_whitespace().next()),
+        command: after(" by `").and_then(|rest| rest.rsplit_once('`')).map(|(command, _)| command),
+    }
 }
 
 /// Reads a value that a plan has in full, or not at all. In a plan with fingerprints

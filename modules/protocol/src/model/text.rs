@@ -38,6 +38,16 @@ pub struct Text {
 }
 
 impl Text {
+    /// Creates a text without gaps.
+    pub fn literal(text: impl Into<String>) -> Text {
+        Text { first: text.into(), rest: Vec::new() }
+    }
+
+    /// Creates a text that consists of one gap.
+    pub fn gap(gap: Gap) -> Text {
+        Text { first: String::new(), rest: vec![(gap, String::new())] }
+    }
+
     /// Appends literal text.
     pub fn push_str(&mut self, literal: &str) {
         self.rest.last_mut().map_or(&mut self.first, |(_, last)| last).push_str(literal);
@@ -58,6 +68,32 @@ impl Text {
         joined
     }
 
+    /// Splits the text at each separator in its literal parts.
+    pub fn split(&self, separator: char) -> Vec<Text> {
+        let (mut pieces, mut current) = (Vec::new(), Text::default());
+        let mut gaps = self.rest.iter().map(|(gap, _)| *gap);
+        for literal in self.literals() {
+            for (index, part) in literal.split(separator).enumerate() {
+                if index > 0 {
+                    pieces.push(std::mem::take(&mut current));
+                }
+                current.push_str(part);
+            }
+            gaps.next().into_iter().for_each(|gap| current.push_gap(gap));
+        }
+        pieces.push(current);
+        pieces
+    }
+
+    /// Returns the text without leading and trailing whitespace.
+    #[must_use]
+    pub fn trim(&self) -> Text {
+        let mut text = Text { first: self.first.trim_start().to_owned(), rest: self.rest.clone() };
+        let last = text.rest.last_mut().map_or(&mut text.first, |(_, last)| last);
+        last.truncate(last.trim_end().len());
+        text
+    }
+
     /// Returns the literal parts. There is a gap between each two.
     pub fn literals(&self) -> impl Iterator<Item = &str> {
         std::iter::once(&self.first).chain(self.rest.iter().map(|(_, part)| part)).map(|s| &**s)
@@ -73,6 +109,11 @@ impl Text {
     /// Returns the literal text before the first gap.
     pub fn literal_prefix(&self) -> &str {
         &self.first
+    }
+
+    /// Returns true if the text has any gap.
+    pub fn has_gaps(&self) -> bool {
+        !self.rest.is_empty()
     }
 
     /// Returns true if the text has a gap of this kind.
@@ -131,6 +172,14 @@ impl fmt::Display for Text {
 #[cfg(test)]
 mod tests {
     use crate::model::format1::read_text;
+
+    #[test]
+    fn splitting_and_trimming_keep_the_gaps() {
+        let pieces = read_text(" a , (sensitive)-b(not shown) ,,(known after apply)").split(',');
+        let trimmed: Vec<_> = pieces.iter().map(super::Text::trim).collect();
+        let expected = ["a", "(sensitive)-b(not shown)", "", "(known after apply)"];
+        assert_eq!(trimmed, expected.map(read_text));
+    }
 
     #[test]
     fn only_gaps_may_differ() {

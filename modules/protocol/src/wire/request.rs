@@ -7,6 +7,7 @@ use crate::messages::{
     JournalStep, PendingHandler, QueuePosition, ReviewedPackages, RollbackTimer, UndoRequest,
 };
 use crate::model::task_permit::TaskPermit;
+use crate::model::text::Text;
 use crate::protection::Protection;
 use crate::value::Map;
 use serde::{Deserialize, Serialize};
@@ -74,7 +75,7 @@ pub struct Request {
     pub secrets: Secrets,
     /// The redacted form of the text that the task writes, if that text contains secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub redacted_content: Option<String>,
+    pub redacted_content: Option<Text>,
     /// In a plan: set if [`crate::value::UNKNOWN_PLACEHOLDER`] replaces some values in the
     /// arguments, and describes what they depend on.
     #[serde(default, skip_serializing_if = "Option::is_none")]

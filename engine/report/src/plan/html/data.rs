@@ -206,7 +206,7 @@ fn build_data<'a>(
         for task in &play.tasks {
             let number = tasks.len();
             let TaskLabel { name, location } = outline.task_label(task);
-            let role = outline::split_role(task).0.map(escape::escape_single_line);
+            let role = task.role_and_name().0.map(escape::escape_single_line);
             tasks.push(Task {
                 name,
                 role,

@@ -83,16 +83,18 @@ pub(crate) async fn record_planned_changes(
     for change in &response.changes {
         file_count += usize::from(Kind::of(&change.kind) == Kind::File);
         let path = Path::new(&change.name);
-        match (change.kind.as_str(), change.action) {
-            ("file" | "directory" | "link", Action::Delete) => planned::mark_removed(path),
-            ("directory", _) => planned::record_directory(path),
+        match (Kind::of(&change.kind), change.action) {
+            (Kind::File | Kind::Directory | Kind::Link, Action::Delete) => {
+                planned::mark_removed(path)
+            }
+            (Kind::Directory, _) => planned::record_directory(path),
             // Only the file's attributes change.
-            ("file", Action::Update)
+            (Kind::File, Action::Update)
                 if !change.fields.iter().any(|field| field.name == "content") => {}
-            ("file" | "link", _) if file_count > MAX_TRACKED_FILES => {
+            (Kind::File | Kind::Link, _) if file_count > MAX_TRACKED_FILES => {
                 planned::mark_content_unknown(path, &origin)
             }
-            ("file", _)
+            (Kind::File, _)
                 if let Some(hash) = local_content_hash(ctx, change, arguments_text.as_ref()) =>
             {
                 let contents = ctx.run.remotes.contents().clone();
@@ -102,7 +104,7 @@ pub(crate) async fn record_planned_changes(
                     secret,
                 );
             }
-            ("file" | "link", _) => match read_planned_content(ctx, target, path).await {
+            (Kind::File | Kind::Link, _) => match read_planned_content(ctx, target, path).await {
                 Some(content) => planned::record_file(path, content, secret),
                 None => planned::mark_content_unknown(path, &origin),
             },

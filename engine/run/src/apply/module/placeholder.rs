@@ -61,12 +61,15 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
         let node = unrendered_argument(ctx, name).filter(|_| {
             matches!(value, Value::Unknown(_)) && !scope.hidden && !has_secret_name(name)
         })?;
-        let text = ctx.run.templates.render_partial(node, &scope.template_scope())?;
-        let text = redactors.iter().fold(text, |text, redactor| redactor.redact_text(&text));
+        let rendered = ctx.run.templates.render_with_gaps(node, &scope.template_scope())?;
+        let unredacted = rendered.to_string();
+        let text =
+            redactors.iter().fold(unredacted.clone(), |text, redactor| redactor.redact_text(&text));
         let text = url_passwords::redact(&text).into_owned();
-        let pattern = read_text(&text);
+        // Redaction marks its gaps only in the released form.
+        let pattern = if text == unredacted { rendered } else { read_text(&text) };
         let is_useful = pattern.literals().any(|literal| !literal.is_empty())
-            && pattern.literals().nth(1).is_some()
+            && pattern.has_gaps()
             && !private_keys::is_in(&text);
         is_useful.then(|| {
             calls::update(|call| call.set_text(name, pattern));

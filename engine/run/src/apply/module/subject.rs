@@ -6,7 +6,8 @@ use crate::vars::HostScope;
 use language::unstable::url_passwords;
 use language::yaml::Node;
 use playbook::controller_actions::{self, Trait};
-use protocol::value::{Map, UNKNOWN_PLACEHOLDER};
+use protocol::model::text::{Gap, Text};
+use protocol::value::Map;
 
 /// The arguments that may name the subject, in order of preference.
 const SUBJECT_ARGUMENTS: [&str; 9] =
@@ -26,17 +27,22 @@ pub(crate) fn only_subject_argument(args: &Map) -> Map {
 /// Returns the subject of a task with these arguments, with placeholders for its unknown and secret
 /// parts. It is empty if no argument names one.
 pub(crate) fn of(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> String {
+    url_passwords::redact(&with_gaps(ctx, scope, args).to_string()).into_owned()
+}
+
+/// Like [`of`], but with gaps for the unknown parts. It may contain the password of a URL.
+pub(super) fn with_gaps(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Text {
     let Some((name, value)) =
         SUBJECT_ARGUMENTS.iter().find_map(|name| Some((*name, args.get(*name)?)))
     else {
-        return String::new();
+        return Text::default();
     };
     if value.first_unknown().is_none() {
-        return url_passwords::redact(&value.redacted().to_string()).into_owned();
+        return Text::literal(value.redacted().to_string());
     }
     let partly_known = unrendered_argument(ctx, name)
-        .and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
-    partly_known.unwrap_or_else(|| UNKNOWN_PLACEHOLDER.to_owned())
+        .and_then(|node| ctx.run.templates.render_with_gaps(node, &scope.template_scope()));
+    partly_known.unwrap_or_else(|| Text::gap(Gap::Unknown))
 }
 
 /// Returns an argument as it is written in the playbook.

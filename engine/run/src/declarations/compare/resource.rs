@@ -5,7 +5,7 @@ use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
 use protocol::model::kind::{Kind, RECREATED_FIELD};
 use protocol::unstable::withheld::NOT_SHOWN;
-use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::Value;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -280,13 +280,11 @@ impl DeclarationGroup {
             return Certainty::Unknown(unknown_reason.clone());
         }
         let Some(old) = old else { return Certainty::Known };
-        let is_wholly_unknown =
-            |value: &Attribute| value.is_unknown && &*value.display_value == UNKNOWN_PLACEHOLDER;
         let is_hidden = |new: &Attribute, old: &Attribute| {
             (new.is_unknown || old.is_unknown)
                 && (new.display_value == old.display_value
-                    || is_wholly_unknown(new)
-                    || is_wholly_unknown(old))
+                    || new.is_wholly_unknown
+                    || old.is_wholly_unknown)
         };
         let has_hidden_change = self.attributes().any(|new| {
             old.attribute(&new.name)

@@ -1,7 +1,7 @@
 //! The text format of `engine explain`.
 
 use language::printable::{escape_json, escape_single_line};
-use protocol::value::{SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER};
+use protocol::model::format1::read_gap;
 use report::plan::text::format_hosts;
 use run::explain::{
     Answer, Definition, DefinitionStatus, Evaluation, Explanation, Runs, TaskUse, Variable,
@@ -305,11 +305,9 @@ fn format_level(definition: &Definition) -> String {
 /// Formats a value as JSON on one line, so that `"80"` differs from `80`. Placeholders are not
 /// quoted.
 fn format_one_line(value: &Json) -> String {
-    match value.as_str() {
-        Some(placeholder) if [SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER].contains(&placeholder) => {
-            placeholder.to_owned()
-        }
-        _ => escape_json(&value.to_string()).into_owned(),
+    match value.as_str().and_then(read_gap) {
+        Some(gap) => gap.placeholder().to_owned(),
+        None => escape_json(&value.to_string()).into_owned(),
     }
 }
 

@@ -3,15 +3,17 @@
 use super::desired::MAX_DISPLAYED_BYTES;
 use crate::Host;
 use crate::files::encoding::display_if_text;
+use protocol::model::text::Text;
 use protocol::value::SECRET_PLACEHOLDER;
 use std::collections::HashMap;
 
 /// The text that a module run writes, with its secrets redacted.
-pub(in crate::files) struct RedactedText(String);
+pub(in crate::files) struct RedactedText(Text);
 
 impl Host {
     /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
-    pub fn set_redacted_content(&mut self, text: String) {
+    #[doc(hidden)]
+    pub fn set_redacted_text(&mut self, text: Text) {
         self.memory.module_run.set(RedactedText(text));
     }
 }
@@ -29,70 +31,49 @@ impl RedactedText {
             return None;
         }
         let (before, after) = (display_if_text(before)?, display_if_text(after)?);
-        let (lines, redacted): (Vec<&str>, Vec<&str>) =
-            (after.split('\n').collect(), self.0.split('\n').collect());
+        let (lines, redacted): (Vec<&str>, Vec<Text>) =
+            (after.split('\n').collect(), self.0.split('\n'));
         if lines.len() != redacted.len()
-            || !lines.iter().zip(&redacted).all(|(line, redacted)| matches_redacted(line, redacted))
+            || !lines.iter().zip(&redacted).all(|(line, redacted)| redacted.matches(line))
         {
             return None;
         }
-        let mut redacted_by_line: HashMap<&str, &str> = HashMap::new();
-        for (line, redacted) in lines.into_iter().zip(redacted) {
+        let mut redacted_by_line: HashMap<&str, &Text> = HashMap::new();
+        for (line, redacted) in lines.into_iter().zip(&redacted) {
             let entry = redacted_by_line.entry(line).or_insert(redacted);
             // The same line may be a secret in one place but not in another. Redact it everywhere.
-            if redacted.contains(SECRET_PLACEHOLDER) {
+            if redacted.has_gaps() {
                 *entry = redacted;
             }
         }
-        let redact = |line: &str| {
-            redacted_by_line
-                .get(line)
-                .copied()
-                .unwrap_or(if line.is_empty() { line } else { SECRET_PLACEHOLDER })
-                .to_owned()
+        let redact = |line: &str| match redacted_by_line.get(line) {
+            Some(redacted) => redacted.to_string(),
+            None if line.is_empty() => String::new(),
+            None => SECRET_PLACEHOLDER.to_owned(),
         };
-        Some((before.split('\n').map(redact).collect::<Vec<_>>().join("\n"), self.0.clone()))
+        Some((before.split('\n').map(redact).collect::<Vec<_>>().join("\n"), self.0.to_string()))
     }
-}
-
-/// Returns true if `line` matches `redacted`, in which each redaction marker is a wildcard.
-fn matches_redacted(line: &str, redacted: &str) -> bool {
-    let mut parts = redacted.split(SECRET_PLACEHOLDER);
-    let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else {
-        return false;
-    };
-    let mut parts = parts.peekable();
-    if parts.peek().is_none() {
-        return rest.is_empty();
-    }
-    while let Some(part) = parts.next() {
-        if parts.peek().is_none() {
-            return rest.ends_with(part);
-        }
-        let Some(at) = rest.find(part) else { return false };
-        rest = &rest[at + part.len()..];
-    }
-    true
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::model::format1::read_text;
 
     #[test]
     fn secrets_are_redacted_and_the_rest_is_shown() {
-        let redacted = RedactedText("colour = red\ntoken = (sensitive)\n\nsize = 3\n".to_owned());
+        let redacted = RedactedText(read_text("colour = red\ntoken = (sensitive)\n\nsize = 3\n"));
         let after = b"colour = red\ntoken = new\n\nsize = 3\n";
         let (before, now) = redacted
             .redacted_versions(b"colour = green\ntoken = old\n\nsize = 3\n", after)
             .unwrap();
         assert_eq!(
             (before.as_str(), now),
-            ("(sensitive)\n(sensitive)\n\nsize = 3\n", redacted.0.clone())
+            ("(sensitive)\n(sensitive)\n\nsize = 3\n", redacted.0.to_string())
         );
         assert_eq!(
             redacted.redacted_versions(after, after).unwrap().0,
-            redacted.0,
+            redacted.0.to_string(),
             "what stays is shown as it will be"
         );
         assert_eq!(
@@ -105,7 +86,7 @@ mod tests {
 
     #[test]
     fn known_secret_is_redacted_everywhere() {
-        let redacted = RedactedText("green\n(sensitive)\n".to_owned());
+        let redacted = RedactedText(read_text("green\n(sensitive)\n"));
         assert_eq!(
             redacted.redacted_versions(b"green\n", b"green\ngreen\n").unwrap().0,
             "(sensitive)\n"
@@ -113,16 +94,9 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_match_any_text() {
-        for (line, redacted, is) in [
-            ("a b c", "a (sensitive) c", true),
-            ("a", "(sensitive)", true),
-            ("a", "a", true),
-            ("ab", "a", false),
-            ("x=1,y=2", "x=(sensitive),y=(sensitive)", true),
-            ("x=1", "x=(sensitive),y=(sensitive)", false),
-        ] {
-            assert_eq!(matches_redacted(line, redacted), is, "{line} {redacted}");
-        }
+    fn text_that_looks_like_a_placeholder_matches_only_itself() {
+        let redacted = RedactedText(Text::literal("(sensitive)\n"));
+        assert!(redacted.redacted_versions(b"", b"(sensitive)\n").is_some());
+        assert_eq!(redacted.redacted_versions(b"", b"other\n"), None);
     }
 }

@@ -8,9 +8,10 @@ use crate::large_content::LargeContent;
 use crate::overlay::assumptions::{Assumption, AssumptionLog};
 use crate::overlay::{AssumedAttributes, Node, NodeKind, OverlayEntry};
 use protocol::change::{Action, Change, PartialContent};
+use protocol::model::format1::has_unknown_part;
 use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
-use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::Value;
 use std::collections::HashMap;
 use std::path::Path;
 
@@ -379,9 +380,8 @@ impl Host {
                     .ok()
                     .filter(|_| kind == Kind::File && field.name == "content");
                 let text = resolved.as_ref().and_then(|resolved| self.planned_text(resolved));
-                let has_placeholder = |text: &str| text.contains(UNKNOWN_PLACEHOLDER);
-                if !field.after.as_str().is_some_and(has_placeholder)
-                    && !text.as_deref().is_some_and(has_placeholder)
+                if !field.after.as_str().is_some_and(has_unknown_part)
+                    && !text.as_deref().is_some_and(has_unknown_part)
                 {
                     continue;
                 }

@@ -184,8 +184,8 @@ fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> 
 }
 
 /// Returns the redacted rendering of content, unless nothing in it is redacted.
-fn if_redacted(text: Option<Text>) -> Option<String> {
-    text.filter(|text| text.has(Gap::Secret)).as_ref().map(Text::to_string)
+fn if_redacted(text: Option<Text>) -> Option<Text> {
+    text.filter(|text| text.has(Gap::Secret))
 }
 
 /// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.

@@ -5,9 +5,8 @@ use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
 use language::unstable::url_passwords;
-use language::vault::REDACTED;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
-use protocol::model::text::Gap;
+use protocol::model::text::{Gap, Text};
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
@@ -21,7 +20,7 @@ pub(super) struct RenderedArgument {
     pub(super) name: String,
     pub(super) value: Value,
     /// The text to show instead of the value.
-    pub(super) display_text: Option<Arc<str>>,
+    pub(super) display_text: Option<Arc<Text>>,
 }
 
 impl RenderedArgument {
@@ -37,7 +36,7 @@ impl RenderedArgument {
 
     fn text_with_url_passwords(&self) -> Arc<str> {
         match (&self.display_text, &self.value) {
-            (Some(shown), _) => private_keys::redact(shown).into(),
+            (Some(shown), _) => private_keys::redact(&shown.to_string()).into(),
             (None, Value::Str(text)) if !private_keys::is_in(text) => text.clone(),
             (None, Value::Map(_)) => {
                 language::yaml::to_yaml(&with_placeholders(&self.value.redacted())).into()
@@ -47,6 +46,23 @@ impl RenderedArgument {
             }
             (None, value) => value.redacted().to_string().into(),
         }
+    }
+
+    /// Returns true if no part of the value is known.
+    fn is_wholly_unknown(&self) -> bool {
+        match (&self.display_text, &self.value) {
+            (Some(shown), _) => **shown == Text::gap(Gap::Unknown),
+            (None, Value::Secret(hidden)) => hidden.first_unknown().is_some(),
+            (None, value) => matches!(value, Value::Unknown(_)),
+        }
+    }
+
+    /// Returns true if the first word of the value is not fully known.
+    pub(super) fn starts_with_unknown_word(&self) -> bool {
+        let has_known_word =
+            |shown: &Arc<Text>| shown.literal_prefix().trim_start().contains(char::is_whitespace);
+        self.value.first_unknown().is_some()
+            && !self.display_text.as_ref().is_some_and(has_known_word)
     }
 
     /// Returns true if `text` shows the value in full.
@@ -99,13 +115,14 @@ impl RenderedArgument {
             display_value,
             digest,
             is_unknown,
+            is_wholly_unknown: self.is_wholly_unknown(),
             is_withheld: false,
         });
     }
 
     /// Hides the value, for `no_log`.
     pub(super) fn hide(&mut self) {
-        self.display_text = Some(REDACTED.into());
+        self.display_text = Some(Text::gap(Gap::Secret).into());
     }
 }
 
@@ -146,7 +163,7 @@ fn render_partially(
     scope: &HostScope,
     name: &str,
     value: &Value,
-) -> Option<Arc<str>> {
+) -> Option<Arc<Text>> {
     let action = &ctx.task.action;
     let named_node = action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
     let node = action.free_form.as_ref().filter(|_| name == "_raw_params").or(named_node)?;
@@ -154,7 +171,7 @@ fn render_partially(
     // A password argument is secret by its name, even if it is rendered from public values.
     let is_safe_to_show = !value.has_secret() || text.has(Gap::Secret);
     let is_scalar = value.as_list().is_none() && value.as_map().is_none();
-    (is_safe_to_show && is_scalar).then(|| text.to_string().into())
+    (is_safe_to_show && is_scalar).then(|| text.into())
 }
 
 /// Normalizes booleans, file modes, string lists and key order, so that equivalent values are

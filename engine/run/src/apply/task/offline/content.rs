@@ -78,7 +78,9 @@ pub(super) fn file_content(ctx: &TaskContext<'_>, path: &Path) -> RenderedArgume
 /// that cannot be decrypted by an unknown value.
 fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
     let size = path.metadata().map_err(|e| file_read_error(path, &e))?.len();
-    let by_digest = |digest: String| (Value::from(digest), Some(format!("({size} bytes)").into()));
+    let by_digest = |digest: String| {
+        (Value::from(digest), Some(Text::literal(format!("({size} bytes)")).into()))
+    };
     if size > MAX_LOADED_BYTES && confinement::may_read(path) {
         return ctx.run.remotes.contents().store_file(path).map(by_digest);
     }
@@ -118,7 +120,7 @@ pub(super) fn template_content(
     match render_template_file(ctx, scope, &name, path, args) {
         Ok((value, partial)) => {
             let is_safe = |text: &Text| !value.has_secret() || text.has(Gap::Secret);
-            let display_text = partial.filter(is_safe).map(|text| text.to_string().into());
+            let display_text = partial.filter(is_safe).map(Into::into);
             RenderedArgument { name: "content".into(), value, display_text }
         }
         Err(problem) => {
@@ -177,5 +179,5 @@ pub(super) fn attach_project_file(
     let suffix = if name.ends_with('/') { "/" } else { "" };
     let identity = ctx.run.templates.identify_paths(&[path], &scope.template_scope());
     setting.value = format!("{file_name}{suffix} {}", identity.digest()).into();
-    setting.display_text = Some(format!("{file_name}{suffix}").into());
+    setting.display_text = Some(Text::literal(format!("{file_name}{suffix}")).into());
 }

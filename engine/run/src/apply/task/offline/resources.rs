@@ -24,8 +24,9 @@ use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, PACKAGE_LISTS};
 use protocol::model::kind::Kind;
+use protocol::model::text::Text;
 use protocol::unstable::withheld::is_metadata;
-use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::{Map, Value};
 use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -255,7 +256,7 @@ impl DeclarationBuilder<'_> {
             };
             if let Some(items) = name.value.redacted().as_list() {
                 let items: Vec<String> = items.iter().map(Value::to_string).collect();
-                name.display_text = Some(items.join(", ").into());
+                name.display_text = Some(Text::literal(items.join(", ")).into());
             }
             self.push_declaration(
                 (category, Action::Update),
@@ -300,9 +301,7 @@ impl DeclarationBuilder<'_> {
     fn attach_script(&mut self, line: &mut RenderedArgument) {
         let text = line.text();
         let word = text.split_whitespace().next().unwrap_or_default();
-        let is_name_unknown = line.value.first_unknown().is_some()
-            && text.find(UNKNOWN_PLACEHOLDER).is_some_and(|at| at < word.len());
-        let source = if is_name_unknown {
+        let source = if line.starts_with_unknown_word() {
             line.value.clone()
         } else {
             word.trim_matches(['"', '\'']).into()
@@ -530,5 +529,5 @@ fn child_path(directory: &RenderedArgument, relative: &Path) -> RenderedArgument
         return RenderedArgument::new("name", text.into());
     }
     let value = Value::list([directory.value.clone(), relative.display().to_string().into()]);
-    RenderedArgument { name: "name".into(), value, display_text: Some(text.into()) }
+    RenderedArgument { name: "name".into(), value, display_text: Some(Text::literal(text).into()) }
 }

@@ -9,6 +9,7 @@ use protocol::change::Action;
 use protocol::model::kind::Kind;
 use protocol::model::resource::Part;
 use protocol::model::resource::naming::{Effect, NamedResource, Recreation, Source, TaskArguments};
+use protocol::model::text::Text;
 use protocol::value::Value;
 
 /// The name of a part may be a whole line, or the data of a key.
@@ -106,7 +107,7 @@ fn name_of(resource: &NamedResource, arguments: &[RenderedArgument]) -> Rendered
         _ => RenderedArgument {
             name: "name".into(),
             value: Value::list(hidden.into_iter().map(|source| source.value).chain([text.into()])),
-            display_text: Some(text.into()),
+            display_text: Some(Text::literal(text).into()),
         },
     }
 }
