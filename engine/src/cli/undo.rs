@@ -212,6 +212,9 @@ fn plan_and_print(session: &Session, scope: &Scope) -> Result<UndoPlan, Vec<Diag
         run_plan(session, &ProfileOptions::default(), |plan, extras| {
             let summary = scope.take_summary();
             print(&format_heading(&summary));
+            for note in scope.take_notes() {
+                print(&wrap::for_stdout(&format!("{}\n\n", escape::escape_single_line(&note))));
+            }
             if plan.totals().has_work() || plan.totals().failed + plan.totals().unreachable > 0 {
                 let condensed_plan = without_repeated_failures(&plan);
                 let style = Style::stdout(session.verbosity > 0);
@@ -287,7 +290,7 @@ impl UndoOnFailure {
         let mut session = session.clone();
         session.limit_to(&hosts);
         let target = UndoTarget::Runs(vec![run.undo_id().to_owned()]);
-        let scope = Arc::new(Scope::new(hosts, target, false));
+        let scope = Arc::new(Scope::new(hosts, target, false).unattended());
         session.set_undo(scope.clone());
         let outcome = saved::random_key().and_then(|key| {
             session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(key)));

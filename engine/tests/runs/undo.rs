@@ -1,5 +1,9 @@
 //! `engine undo` restores what a run changed, and reports everything that it does not restore.
 
+mod holds;
+mod selection;
+mod storage;
+
 use crate::support::project::Project;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -168,7 +172,7 @@ fn the_last_apply_is_the_same_on_all_hosts_and_to_selects_another() {
 }
 
 #[test]
-fn secrets_are_kept_only_on_request() {
+fn without_a_vault_password_secrets_are_kept_only_on_request() {
     for (opt_in, code, restored) in [("false", 2, "second-secret"), ("true", 0, "first-secret")] {
         let project = project();
         let environment = [("ENGINE_UNDO_SECRETS", opt_in)];
@@ -188,7 +192,7 @@ fn secrets_are_kept_only_on_request() {
         assert_eq!(output.contains("`undo_secrets`"), code == 2, "{output}");
         assert_eq!(conf_contents(&project), [restored, restored]);
         for text in ["-secret", "hand-made"] {
-            assert_eq!(store_contains(&project, text), code == 0, "{text}");
+            assert!(!store_contains(&project, text), "{text}");
         }
     }
 }

@@ -6,11 +6,15 @@ pub use crate::files::system::umask;
 pub use crate::firewall::access::PortAccess;
 pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
+pub use crate::records::ledger::journal::encryption::RecordKeys;
 pub use crate::records::ledger::queries::{covers_orphan, ledger_query};
 pub use crate::records::ledger::run_log::handle_ledger_request;
 pub use crate::records::ledger::tracker::tracked_task;
-pub use crate::records::ledger::undo::capture::{begin_undo_recording, end_undo_recording};
-pub use crate::records::ledger::undo::messages::encode_undo_recording;
+pub use crate::records::ledger::undo::capture::{
+    begin_undo_recording, end_undo_recording, record_notifications,
+};
+pub use crate::records::ledger::undo::holds::{Assessment, Holds};
+pub use crate::records::ledger::undo::messages::{StepContext, encode_undo_recording};
 pub use crate::services::systemd::inputs::UnitInputs;
 pub use crate::state_files::handler_queries::handle_handler_query;
 pub use crate::system::mount_options::warn_about_undeclared_restrictions;

@@ -14,7 +14,8 @@ use host::processes::background::Job;
 use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
 use host::state::{ledger_file, leftovers, store};
 use host::unstable::{
-    TextSource, begin_undo_recording, end_undo_recording, handle_ledger_request, tracked_task,
+    TextSource, begin_undo_recording, end_undo_recording, handle_ledger_request,
+    record_notifications, tracked_task,
 };
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Response, Status};
@@ -110,6 +111,7 @@ pub(super) fn handle_request(
     let traits = registry::traits(&request.module);
     if let Some(recording) = request.undo_recording.take() {
         begin_undo_recording(host, recording, &records.secrets, traits);
+        record_notifications(host, &request);
     }
     let text_source = if request.is_for_ledger() {
         TextSource::Records
@@ -182,7 +184,8 @@ fn run_or_resume(
     }
     let finished = if step.resumes { records.journal.journalled_result(&step) } else { None };
     let interrupted_state = finished.as_ref().and_then(|finished| finished.response.earlier);
-    let is_outdated = request.are_probes_outdated && records.journal.is_unconfirmed(&step);
+    let is_outdated = request.are_probes_outdated && records.journal.is_unconfirmed(&step)
+        || step.resumes && !request.is_result_unused && records.journal.is_redacted(&step);
     match finished {
         Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
             records

@@ -17,6 +17,7 @@ mod resume;
 mod rules;
 mod snapshots;
 mod tampering;
+mod team_model;
 mod tools;
 mod undo;
 

@@ -1,5 +1,6 @@
 //! `engine undo` for resources that need root.
 
+use tests::tasks::HostFixture;
 use tests::{Hosts, Program};
 
 const SETUP: &str = r#"
@@ -91,4 +92,59 @@ fn services_accounts_and_system_settings_are_restored() {
     engine(&["undo", "--yes", "--remove-packages"]).expect_exit(0);
     assert_eq!(hosts.sh(0, STATE_SCRIPT), original);
     assert_eq!(hosts.sh(0, "dpkg-query -W own-new 2>/dev/null || echo removed"), "removed\n");
+}
+
+/// Runs a command on the playbook with these tasks, checks its exit code, and returns its output.
+#[track_caller]
+fn run(fixture: &HostFixture, code: i32, command: &str, tasks: &str) -> String {
+    let playbook = format!(
+        "- {{hosts: all, gather_facts: false, tasks: [{tasks}],
+             handlers: [{{name: Restart, service: {{name: app, state: restarted}}}}]}}"
+    );
+    std::fs::write(fixture.path().join("site.yaml"), playbook).expect("a writable directory");
+    let args = command.split(' ').chain(["--yes", "-i", "hosts.yaml"]);
+    let run = Program::engine(args, fixture.path(), fixture.path()).run().expect_exit(code);
+    run.out + &run.err
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_service_runs_again_after_two_failed_attempts() {
+    let fixture = HostFixture::new(&[]);
+    fixture.sh(r"echo true >/etc/app.sh
+        printf '[Service]\nExecStartPre=/bin/sh /etc/app.sh\nExecStart=/bin/sleep 999\n' >/etc/systemd/system/app.service
+        systemctl start app");
+    for code in [1, 2] {
+        let task =
+            format!("{{copy: {{dest: /etc/app.sh, content: exit {code}}}, notify: Restart}}");
+        run(&fixture, 3, "apply", &task);
+    }
+    run(&fixture, 0, "undo", "");
+    assert_eq!(fixture.sh("cat /etc/app.sh; systemctl is-active app"), "true\nactive");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn accounts_stay_consistent_with_their_files_and_packages() {
+    let fixture = HostFixture::new(&[]);
+    fixture.sh("useradd -m -u 2001 ann; su ann -c 'cd; echo old | tee early >late'");
+    let home = "cd /home/ann; stat -c '%n %u %g' . *; cat *";
+    let original = fixture.sh(home);
+    let tasks = "{copy: {dest: /home/ann/early, content: new}}, {user: {name: ann, uid: 2002, group: adm}},
+                 {copy: {dest: /home/ann/late, content: new}}, {copy: {dest: /home/ann/new, content: new, owner: ann}}";
+    run(&fixture, 0, "apply", tasks);
+    run(&fixture, 0, "undo", "");
+    assert_eq!(fixture.sh(home), original);
+
+    run(&fixture, 0, "apply", "{user: {name: ann, state: absent, remove: true}}");
+    fixture.sh("useradd -u 2001 newcomer");
+    assert!(run(&fixture, 2, "undo", "").contains("its ID 2001 now belongs to newcomer"));
+    assert_eq!(fixture.sh("find /home -user newcomer"), "");
+
+    run(&fixture, 0, "apply", "{group: {name: '{{ item }}'}, loop: [timers, unused]}");
+    fixture.sh("dpkg-statoverride --add root timers 755 /usr/bin/timeout");
+    for (code, command) in [(2, "undo"), (0, "destroy")] {
+        assert!(run(&fixture, code, command, "").contains("the package coreutils needs it"));
+        assert_eq!(fixture.sh("getent group timers unused | cut -d: -f1"), "timers");
+    }
 }

@@ -26,6 +26,7 @@ mod prune;
 pub(crate) mod queries;
 pub mod released;
 mod removal;
+mod removal_check;
 mod replay;
 mod role;
 pub(crate) mod run_log;

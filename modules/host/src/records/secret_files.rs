@@ -6,7 +6,7 @@ use crate::{Host, normalize_path};
 use protocol::ledger::Resource;
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// A shorter line of output could occur in a file by chance.
 const MIN_LINE_BYTES: usize = 8;
@@ -35,6 +35,15 @@ impl SecretFiles {
     fn insert(&mut self, path: &Path) {
         self.paths.get_or_insert_default().insert(normalize_path(path));
     }
+}
+
+/// Returns the file of which `backup: true` made the copy `NAME.PID.DATE@TIME~`.
+pub(crate) fn original_of_backup(path: &Path) -> Option<PathBuf> {
+    let mut parts = path.to_str()?.strip_suffix('~')?.rsplitn(3, '.');
+    let (time, process, original) = (parts.next()?, parts.next()?, parts.next()?);
+    let is_time =
+        time.contains('@') && time.chars().all(|c| c.is_ascii_digit() || "-@:".contains(c));
+    (is_time && process.parse::<u32>().is_ok()).then(|| original.into())
 }
 
 impl Host {
@@ -67,14 +76,20 @@ impl Host {
         }
     }
 
-    /// Returns true if this run or a recorded one has written a secret into a file.
+    /// Returns true if this run or a recorded one has written a secret into a file, or into the
+    /// file of which it is a backup.
     pub fn holds_secret(&mut self, path: &Path) -> bool {
         self.load_secret_files();
         if self.secret_files.treats_all_as_secret || self.secret_files.is_empty() {
             return self.secret_files.treats_all_as_secret;
         }
         let resolved = self.files().resolve_symlinks(path).ok();
-        [path].into_iter().chain(resolved.as_deref()).any(|path| self.secret_files.contains(path))
+        let original = resolved.as_deref().and_then(original_of_backup);
+        [path]
+            .into_iter()
+            .chain(resolved.as_deref())
+            .chain(original.as_deref())
+            .any(|path| self.secret_files.contains(path))
     }
 
     /// Marks a file as holding a secret, so that its content is redacted from now on.
@@ -99,6 +114,7 @@ impl Host {
     /// Treats what the current module run writes as secret, if it copies from a file that holds a
     /// secret. The content of a file that only its owner can read is kept out of reports.
     pub fn inherit_secrecy(&mut self, source: &Path) {
+        self.record_copy_source(source);
         self.secret |= self.holds_secret(source);
         if self.is_private_file(source) {
             self.set_text_source(TextSource::PrivateFile, self.hides_diff());

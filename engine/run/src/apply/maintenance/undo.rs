@@ -16,8 +16,9 @@ use futures::future::{BoxFuture, join_all};
 use histories::HostHistory;
 use host::ledger::Query;
 use host::ledger::undo::{StepAnswer, StepRequest, UndoStep};
+use host::unstable::{Holds, StepContext};
 use indexmap::{IndexMap, IndexSet};
-use language::diagnostic::{Diagnostic, Result};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::{lock, read};
 use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::ledger::TaskOwner;
@@ -39,6 +40,7 @@ struct HostUndo<'a> {
     history: &'a HostHistory,
     run_ids: &'a [String],
     protection: Protection,
+    context: StepContext,
     /// The users who have changes to revert, with root last.
     logins: Vec<(&'a str, &'a Login)>,
     /// What is not undone, grouped by reason.
@@ -93,10 +95,14 @@ impl Run {
                 Err(error) => read_errors.push((*host, *error)),
             }
         }
+        histories.iter().try_for_each(|history| require_unchanged_history(undo, history))?;
         let target = lock(&undo.target).clone();
         let runs = timeline::select_runs(self, &target, &histories, implicit_host, &read_errors)?;
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
+        if target == UndoTarget::LastApply {
+            *lock(&undo.notes) = timeline::explain_selection(&histories, &runs);
+        }
         histories.retain(|history| history.is_affected_by(&runs));
         let affected: Vec<String> = histories.iter().map(|history| history.host.clone()).collect();
         self.require_plan_for(&affected)?;
@@ -129,6 +135,11 @@ impl Run {
                 history,
                 run_ids: &runs,
                 protection: self.protection(&history.host, None)?,
+                context: StepContext::new(
+                    history.keys(self, &runs),
+                    undo.removes_packages,
+                    self.options.undo_limits,
+                ),
                 logins: history.logins_with_changes(&runs),
                 not_undone: IndexMap::new(),
                 new_users: Vec::new(),
@@ -147,11 +158,65 @@ impl Run {
     }
 }
 
+/// Fails if a run has started or ended on a host since the plan, which does not hold the host's lock.
+fn require_unchanged_history(
+    undo: &UndoScope,
+    history: &HostHistory,
+) -> Result<(), Vec<Diagnostic>> {
+    let applies = history.runs_with_undo_data().filter(|run| !run.is_undo);
+    let runs: Vec<_> = applies.map(|run| (run.id.clone(), run.ends.len())).collect();
+    let planned = lock(&undo.planned_histories).insert(history.host.clone(), runs.clone());
+    if planned.is_none_or(|planned| planned == runs) {
+        return Ok(());
+    }
+    let summary = format!("an apply has run on {} since this undo was planned", history.host);
+    let error = Diagnostic::new(Kind::Stale, summary).note("nothing was changed");
+    Err(vec![error.hint("run `engine undo` again, and review its plan")])
+}
+
 impl<'a> HostUndo<'a> {
+    /// Decides which resources the steps must leave alone. Returns false if no step may run.
+    async fn assess(&mut self) -> bool {
+        let mut assessments = Vec::new();
+        for (_, login) in &self.logins {
+            match self.run.query_ledger::<StepAnswer>(login, &self.query(UndoStep::Assess)).await {
+                Ok(answer) => assessments.push(answer.assessment),
+                Err(error) => {
+                    self.run.report_unread_ledger(&self.history.host, &error);
+                    let reason = "its undo data could not be checked".to_owned();
+                    self.not_undone.entry(reason).or_default().insert("everything".to_owned());
+                    return false;
+                }
+            }
+        }
+        let holds = Holds::decide(&assessments);
+        self.context.hold(&holds);
+        for (label, reason) in holds.reasons() {
+            self.not_undone.entry(reason).or_default().insert(label);
+        }
+        if self.undo.is_unattended && (holds.is_partial() || self.history.lacks_data(self.run_ids))
+        {
+            let reason = "the result would be partial; to review it, run `engine undo`".to_owned();
+            self.not_undone.entry(reason).or_default().insert("all other changes".to_owned());
+            return false;
+        }
+        true
+    }
+
+    fn query(&self, step: UndoStep) -> Query {
+        let project = self.run.options.project.clone().unwrap_or_default();
+        let owner = TaskOwner { project, host: self.history.host.clone() };
+        let request = StepRequest::new(owner, self.run_ids.to_vec(), step, self.protection.clone());
+        Query::Undo(request.with_context(self.context.clone()))
+    }
+
     /// Runs the undo steps on the host, in dependency order.
     async fn run_steps(&mut self) {
         for (label, reason) in self.history.irreversible_changes(self.run_ids) {
             self.not_undone.entry(reason).or_default().insert(label);
+        }
+        if !self.assess().await {
+            return;
         }
         for (name, step) in [
             ("stop services", UndoStep::StopServices),
@@ -241,10 +306,7 @@ impl<'a> HostUndo<'a> {
     /// Sends one undo step to a user's agent, subject to the reviewed plan, if any.
     async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Completion> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
-        let project = run.options.project.clone().unwrap_or_default();
-        let owner = TaskOwner { project, host: host.clone() };
-        let query = StepRequest::new(owner, self.run_ids.to_vec(), step, self.protection.clone());
-        let mut request = run.ledger_request(&Query::Undo(query), Permission::Any);
+        let mut request = run.ledger_request(&self.query(step), Permission::Any);
         request.module = "undo".into();
         request.access_backup_id = run.lockout_rollback_id(connection);
         run.keep_undo_data(host, &mut request);

@@ -66,8 +66,12 @@ pub(crate) fn build_step(
         (*count, journal.is_past_resume_point)
     });
     let id = format!("{hex_digest}-{count}");
-    let key = user_key.map(|user_key| hmac_sha256(&user_key, &id)).unwrap_or_default();
     let run = ctx.run.journal_run_id().to_owned();
+    // Any command may print a vault value that an earlier task has put on the host.
+    let key = user_key.map_or_else(
+        || ctx.run.team_keys(&run, ctx.host).0,
+        |user_key| hmac_sha256(&user_key, &id),
+    );
     Ok(Some(Box::new(JournalStep {
         run,
         project,

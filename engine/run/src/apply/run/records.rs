@@ -3,6 +3,7 @@
 pub(crate) mod commit;
 pub(crate) mod former_names;
 pub(crate) mod journal;
+mod keys;
 pub(crate) mod ledger;
 mod partial_plays;
 pub(crate) mod queries;
@@ -25,6 +26,7 @@ pub(crate) struct RunRecords {
     pub(crate) started: RunStart,
     /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
+    keys: keys::KeyCache,
     /// Announces on the message bus that the run is still active.
     pub(crate) heartbeat: tokio::sync::Mutex<Option<RunHeartbeat>>,
     /// The inputs of the run that this one has taken over.
@@ -43,6 +45,7 @@ impl RunRecords {
         RunRecords {
             started: RunStart::now(),
             journal: Journal::default(),
+            keys: keys::KeyCache::default(),
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),

@@ -6,7 +6,8 @@
 //! may not have recorded the success yet. It is deleted once they have, or when the project's next
 //! run starts on this host.
 
-mod encryption;
+pub(crate) mod encryption;
+mod secret_results;
 
 pub use crate::state_files::journal_files::PendingJournalEntry;
 pub use encryption::load_or_create_key;
@@ -16,6 +17,7 @@ use crate::records::ledger::{Declaration, storage, version1};
 use crate::state_files::journal_files::DONE_SUFFIX;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use crate::state_files::{run_lock, store};
+use encryption::RecordKeys;
 use protocol::change::Action;
 use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
 use protocol::messages;
@@ -74,6 +76,9 @@ struct FinishedStep {
     /// True if `answer` is encrypted.
     #[serde(rename = "sealed")]
     is_encrypted: bool,
+    /// True if secrets were removed from `answer`, for lack of a key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_redacted: bool,
     failed: bool,
     changed: bool,
     /// True if the step ran a command, whose effects are unpredictable.
@@ -309,7 +314,23 @@ impl RunJournals {
 
     /// Returns why the journal of a step's run cannot be read, if it is damaged.
     pub fn corruption_reason(&mut self, step: &JournalStep) -> Option<String> {
-        self.journal_for(step)?.1.corruption_reason.clone()
+        let journal = self.journal_for(step)?.1;
+        // Treating the step as unfinished would repeat its command.
+        let is_locked = |done: &FinishedStep| {
+            done.id == step.id && done.is_encrypted && done.response(step).is_none()
+        };
+        if journal.finished_steps.iter().any(is_locked) {
+            return Some("it is encrypted with a vault password that was not given".to_owned());
+        }
+        journal.corruption_reason.clone()
+    }
+
+    /// Returns true if secrets were removed from a step's journalled result.
+    #[doc(hidden)]
+    pub fn is_redacted(&mut self, step: &JournalStep) -> bool {
+        self.journal_for(step).is_some_and(|(_, log)| {
+            log.finished_steps.iter().any(|done| done.is_redacted && done.id == step.id)
+        })
     }
 
     /// Returns a step's journalled result, if it finished before its run was interrupted.
@@ -434,8 +455,9 @@ impl FinishedStep {
         response: &Response,
         (resources, seen): StepEffects,
     ) -> Option<FinishedStep> {
-        let stored_response =
+        let mut stored_response =
             Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
+        let is_redacted = step.key.is_empty() && secret_results::redact(&mut stored_response);
         let answer = messages::encode(&stored_response)
             .ok()
             .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
@@ -443,11 +465,12 @@ impl FinishedStep {
         Some(FinishedStep {
             id: step.id.clone(),
             response_frame: if is_encrypted {
-                encryption::encrypt(&step.key, answer)?
+                RecordKeys(step.key.clone()).encrypt(answer)?
             } else {
                 answer
             },
             is_encrypted,
+            is_redacted,
             failed: matches!(response.status, Status::Failed(_)),
             changed: !response.changes.is_empty(),
             ran_command: response.changes.iter().any(|change| change.action == Action::Run),
@@ -475,7 +498,10 @@ impl FinishedStep {
     /// Decodes the stored response, decrypting it with the step's key if it is secret.
     fn response(&self, step: &JournalStep) -> Option<Response> {
         let answer = if self.is_encrypted {
-            encryption::decrypt(&step.key, self.response_frame.clone())?
+            // Earlier releases encrypted the response with the step's key itself.
+            RecordKeys(step.key.clone())
+                .decrypt(&self.response_frame)
+                .or_else(|| encryption::decrypt(&step.key, &self.response_frame))?
         } else {
             self.response_frame.clone()
         };

@@ -376,8 +376,9 @@ impl OrphanSearch<'_> {
             .path()
             .and_then(|path| super::removal::unit_name(&path))
             .map(|unit| named_id(Kind::Unit.name(), &unit));
-        // Only the removal of a named resource or a unit needs the task's arguments.
-        let needs_arguments = id.is_named() || unit.is_some();
+        // Only the removal of a named resource, a unit or a copy needs the task's arguments.
+        let needs_arguments =
+            id.is_named() || unit.is_some() || super::removal_check::copy_source(task).is_some();
         Some(Orphan {
             task: task.summary(),
             label: format!("{} {}", entry.kind, entry.name),

@@ -4,7 +4,7 @@ use super::ids::locate_part;
 use super::model::RemovalPolicy;
 use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
-use super::{compare, mount_removal, policy};
+use super::{compare, mount_removal, policy, removal_check};
 use crate::Host;
 use crate::accounts::parse_group;
 use crate::files::edit::crontabs::Crontab;
@@ -67,8 +67,12 @@ pub(super) fn prepare(
 ) -> Result<Vec<RemovalStep>, ModuleError> {
     let mut steps = Vec::new();
     for orphan in orphans {
-        steps.push(match (&orphan.retention, orphan.entry.kind().mechanism()) {
-            (Some(retention), _) => RemovalStep::Keep(retention.clone()),
+        let retention = match &orphan.retention {
+            None => removal_check::check_orphan(host, orphan, removes_packages)?,
+            retention => retention.clone(),
+        };
+        steps.push(match (retention, orphan.entry.kind().mechanism()) {
+            (Some(retention), _) => RemovalStep::Keep(retention),
             (None, Mechanism::Package) if removes_packages => RemovalStep::RemovedByOtherStep,
             (None, Mechanism::Package) => RemovalStep::Keep(Retention::temporary(
                 "packages are removed with `--prune-packages`",

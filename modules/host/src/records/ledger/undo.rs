@@ -2,18 +2,22 @@
 //!
 //! While a task runs, `capture` appends these states to the run's log in the `store`. For an undo,
 //! `history` reads the logs of the runs to revert and follows each resource back through them, and
-//! `restore` converges the resource to the result.
+//! `restore` converges the resource to the result, unless `holds` has found that unsafe.
 //!
 //! An undo is recorded like any other run. Repeating it therefore does only what is left, and
 //! reverting it needs no separate mechanism.
 
 pub(crate) mod capture;
 mod history;
+pub(crate) mod holds;
+mod home_owners;
 pub(crate) mod messages;
 mod model;
 mod observe;
 mod resource;
 mod restore;
+mod retention;
+mod secrecy;
 mod store;
 
 pub use messages::{
@@ -21,4 +25,5 @@ pub use messages::{
     UndoStep,
 };
 pub(super) use restore::PreparedUndoStep;
-pub(super) use store::{finish_run, stored_runs};
+#[allow(unused_imports, reason = "the ledger is about to use them")]
+pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};

@@ -4,6 +4,7 @@ use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::Query;
 use host::ledger::undo::{LedgerRun, StoredRun, UndoHistory};
+use host::unstable::RecordKeys;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::read;
 use protocol::ledger::TaskOwner;
@@ -105,6 +106,31 @@ impl HostHistory {
             self.runs_with_undo_data().map(|run| &run.id).chain(finished_run_ids).collect();
         let recorded = self.users.iter().flat_map(|(_, user_history)| &user_history.recorded);
         recorded.filter(|run| !known_ids.contains(&run.id)).collect()
+    }
+
+    /// Returns the keys with which this host may have encrypted the data of these runs.
+    pub(super) fn keys(&self, run: &Run, runs: &[String]) -> RecordKeys {
+        let mut keys = RecordKeys::default();
+        for stored in self.runs_with_undo_data().filter(|stored| runs.contains(&stored.id)) {
+            let Some(host) = stored.host.as_ref().filter(|_| stored.has_changes) else { continue };
+            keys.0.extend(run.team_keys(&stored.id, host).0);
+            if stored.has_personal_key {
+                keys.0.extend(run.personal_key(&stored.id, host).0);
+            }
+        }
+        keys
+    }
+
+    /// Returns true if a run has failed on this host, or was refused, rolled back or killed.
+    pub(super) fn has_failed(&self, id: &str) -> bool {
+        let mut parts = self.runs_with_undo_data().filter(|run| run.id == id).peekable();
+        parts.peek().is_some() && !parts.any(StoredRun::has_succeeded)
+    }
+
+    /// Returns true if some of the undo data of these runs is unreadable or missing.
+    pub(super) fn lacks_data(&self, runs: &[String]) -> bool {
+        !self.unread_users.is_empty()
+            || self.runs_with_undo_data().any(|run| run.is_expired && runs.contains(&run.id))
     }
 
     /// Returns true if there is anything to revert or to report.

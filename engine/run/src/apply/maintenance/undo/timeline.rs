@@ -3,9 +3,11 @@
 
 use super::histories::HostHistory;
 use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::undo::UndoTarget;
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
+use std::collections::BTreeSet;
 
 /// The merged records of all hosts about a run.
 #[derive(Default)]
@@ -15,6 +17,11 @@ struct MergedRun<'a> {
     is_undo: bool,
     is_unfinished_undo: bool,
     is_significant: bool,
+    /// True if an earlier release recorded it. That left no record of a success without changes.
+    is_legacy: bool,
+    hosts: BTreeSet<&'a str>,
+    changed_hosts: BTreeSet<&'a str>,
+    failed_hosts: BTreeSet<&'a str>,
     /// The IDs of the runs that have resumed it.
     resumed_by: Vec<&'a str>,
 }
@@ -29,6 +36,11 @@ fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, Merge
             run.is_undo |= stored.is_undo;
             run.is_unfinished_undo |= stored.is_unfinished_undo();
             run.is_significant |= stored.is_significant();
+            run.is_legacy |= stored.host.is_none();
+            let host = history.host.as_str();
+            run.hosts.insert(host);
+            run.changed_hosts.extend(stored.has_changes.then_some(host));
+            run.failed_hosts.extend(history.has_failed(&stored.id).then_some(host));
             run.resumed_by.extend(stored.ends.iter().map(|end| end.run.as_str()));
         }
         for recorded in history.ledger_only_runs() {
@@ -43,6 +55,76 @@ fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, Merge
         (id.split('-').next().map(str::to_owned), run.started == 0, run.started)
     });
     runs
+}
+
+/// Returns the position of the last apply that has changed something, or has failed and not been
+/// followed by a success.
+fn last_apply(runs: &IndexMap<&str, MergedRun<'_>>) -> Option<usize> {
+    let mut recovered_hosts = BTreeSet::new();
+    runs.values().rposition(|run| {
+        let is_unresolved = !run.failed_hosts.is_subset(&recovered_hosts);
+        if !run.is_undo {
+            recovered_hosts.extend(run.hosts.difference(&run.failed_hosts).copied());
+        }
+        !run.is_undo && (run.is_significant || is_unresolved)
+    })
+}
+
+/// Returns the failed applies that led up to the apply at position `last`, newest first.
+fn earlier_attempts<'a>(runs: &IndexMap<&'a str, MergedRun<'a>>, last: usize) -> Vec<&'a str> {
+    let (mut hosts, mut changed_hosts) =
+        (runs[last].hosts.clone(), runs[last].changed_hosts.clone());
+    let mut attempts = Vec::new();
+    for (id, run) in runs.iter().take(last).rev() {
+        if run.hosts.is_disjoint(&hosts) && !run.hosts.is_empty() {
+            continue;
+        }
+        // A host that fails every time must not make the others lose all of their deployments.
+        let is_deployment = run.failed_hosts.is_disjoint(&run.changed_hosts)
+            && !run.changed_hosts.is_disjoint(&changed_hosts);
+        let may_be_resolved = run.is_legacy && runs[last].failed_hosts.is_empty();
+        if run.failed_hosts.is_disjoint(&hosts) || is_deployment || may_be_resolved {
+            break;
+        }
+        attempts.push(*id);
+        hosts.extend(&run.failed_hosts);
+        changed_hosts.extend(&run.changed_hosts);
+    }
+    attempts
+}
+
+/// Explains why a plain undo reverts the `selected` runs, and names the hosts of a canary run.
+pub(super) fn explain_selection(histories: &[HostHistory], selected: &[String]) -> Vec<String> {
+    let runs = merge_histories(&histories.iter().collect::<Vec<_>>());
+    let Some(first) = selected.first().and_then(|id| runs.get_index_of(id.as_str())) else {
+        return Vec::new();
+    };
+    let selected: Vec<_> =
+        selected.iter().filter_map(|id| runs.get_key_value(id.as_str())).collect();
+    let failed = selected.iter().filter(|(_, run)| !run.is_undo && !run.failed_hosts.is_empty());
+    let failed: Vec<&str> = failed.map(|(id, _)| **id).collect();
+    let mut notes = Vec::new();
+    if !failed.is_empty() {
+        notes.push(format!(
+            "Failed or interrupted: {}. The undo returns to the state before that; to choose another, pass `--to RUN`.",
+            failed.join(", ")
+        ));
+    }
+    let previous = runs.iter().take(first).rfind(|(_, run)| run.is_significant);
+    if let Some((id, previous)) = previous.filter(|(_, run)| !run.is_undo)
+        && selected.iter().any(|(_, run)| !run.changed_hosts.is_empty())
+        && selected.iter().all(|(_, run)| run.changed_hosts.is_disjoint(&previous.changed_hosts))
+    {
+        let canaries = GroupedWarnings::default();
+        for host in &previous.changed_hosts {
+            let text = format!(
+                "the changes of the earlier run {id} stay; to revert them too, pass `--to RUN`."
+            );
+            canaries.add(host, text);
+        }
+        notes.extend(canaries.take().into_iter().map(|note| note.summary));
+    }
+    notes
 }
 
 /// Returns the IDs of the runs to revert, oldest first. All inventories share the implicit
@@ -80,8 +162,7 @@ pub(super) fn select_runs(
         UndoTarget::Runs(runs) => Ok(runs.clone()),
         UndoTarget::LastApply if !unread_hosts.is_empty() => Err(unread_errors()),
         UndoTarget::LastApply => {
-            let last = runs.values().rposition(|run| run.is_significant && !run.is_undo);
-            let Some(last) = last else {
+            let Some(last) = last_apply(&runs) else {
                 let error = Diagnostic::input(format!(
                     "no apply of the project `{project}` has changed these hosts"
                 ));
@@ -92,7 +173,8 @@ pub(super) fn select_runs(
             // Reverting a finished undo is the job of `--to`.
             let runs_to_revert =
                 runs.iter().skip(last).filter(|(_, run)| !run.is_undo || run.is_unfinished_undo);
-            Ok(runs_to_revert.map(|(id, _)| (*id).to_owned()).collect())
+            let attempts = earlier_attempts(&runs, last).into_iter().rev();
+            Ok(attempts.chain(runs_to_revert.map(|(id, _)| *id)).map(str::to_owned).collect())
         }
         UndoTarget::After(id_or_time) => match find_runs(&runs, id_or_time).as_slice() {
             [only] => Ok(runs.keys().skip(only + 1).map(|id| (*id).to_owned()).collect()),

@@ -8,13 +8,14 @@ use language::locks::lock;
 use plan::annotations::UndoSummary;
 use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
+use std::collections::HashMap;
 use std::sync::Mutex;
 
 /// The runs that an undo reverts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum UndoTarget {
-    /// The last apply that changed any of the hosts.
+    /// The last apply that changed any of the hosts or failed, and the failed ones before it.
     LastApply,
     /// All runs after the one with this ID or start time.
     After(String),
@@ -30,6 +31,12 @@ pub struct UndoScope {
     /// the same runs.
     pub(crate) target: Mutex<UndoTarget>,
     pub(crate) removes_packages: bool,
+    /// True if nobody reviews the plan. A host that cannot be restored in full is then left alone.
+    pub(crate) is_unattended: bool,
+    /// The runs that each host had recorded when the undo was planned, with their numbers of ends.
+    pub(crate) planned_histories: Mutex<HashMap<String, Vec<(String, usize)>>>,
+    /// Why these runs were selected, and which were not.
+    pub(crate) notes: Mutex<Vec<String>>,
     pub(crate) not_undone: GroupedWarnings,
     pub(crate) access_warnings: GroupedWarnings,
 }
@@ -41,9 +48,25 @@ impl UndoScope {
             hosts,
             target: Mutex::new(target),
             removes_packages,
+            is_unattended: false,
+            planned_histories: Mutex::default(),
+            notes: Mutex::default(),
             not_undone: GroupedWarnings::default(),
             access_warnings: GroupedWarnings::default(),
         }
+    }
+
+    /// Makes the undo change nothing on a host that it cannot restore in full.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unattended(self) -> UndoScope {
+        UndoScope { is_unattended: true, ..self }
+    }
+
+    /// Returns sentences that explain the selection of runs.
+    #[doc(hidden)]
+    pub fn take_notes(&self) -> Vec<String> {
+        std::mem::take(&mut *lock(&self.notes))
     }
 
     /// Returns the runs selected for undo and what was not restored, and clears those lists.
@@ -79,13 +102,19 @@ impl Run {
         // A destroy is meant to leave nothing behind.
         let is_recorded = self.mode.is_apply() && self.options.destroy.is_none();
         let project = self.options.project.clone().filter(|_| is_recorded)?;
-        Some(UndoRecording::new(
+        let mut keys = self.team_keys(self.undo_id(), host);
+        let has_team_key = !keys.0.is_empty();
+        if self.options.undo_limits.keeps_secrets {
+            keys.0.extend(self.personal_key(self.undo_id(), host).0);
+        }
+        let recording = UndoRecording::new(
             TaskOwner { project, host: host.to_owned() },
             self.undo_id().to_owned(),
             self.records.started.microseconds(),
             self.is_undo(),
             self.options.undo_limits,
-        ))
+        );
+        Some(recording.with_keys(keys, has_team_key))
     }
 
     /// Makes a host keep undo data for a request.

@@ -2,15 +2,21 @@
 //! before the first change.
 
 use super::messages::UndoRecording;
-use super::model::{CONTENT_FIELD, Fields, Record, State, field, fields};
+use super::model::{
+    CONTENT_FIELD, ContentOrigin, CopySource, Fields, OVER_LIMIT_REASON, Record, State,
+    UnrecordedPath, field, fields,
+};
 use super::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
 use super::resource::{Resource, ServiceManager};
+use super::secrecy::has_private_key;
 use super::store::UndoLogWriter;
 use crate::accounts::parse_group;
 use crate::firewall::{Backend, OpenPorts};
 use crate::records::ledger::model::{is_path_kind, to_path};
 use crate::records::ledger::secret_names::TaskSecrets;
 use crate::records::ledger::storage;
+use crate::records::ledger::tracker::size_and_mtime;
+use crate::records::secret_files::original_of_backup;
 use crate::services::systemd::{Scope, full_unit_name};
 use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
@@ -21,13 +27,12 @@ use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::protection::removed_home;
 use protocol::value::Value;
-use protocol::wire::{Completion, Encoded};
+use protocol::wire::{Completion, Encoded, Request};
 use std::path::{Path, PathBuf};
 
 /// A larger directory tree is not recorded when it is removed, or created by a program.
 const MAX_TREE_ENTRIES: usize = 10_000;
-/// The end of the first line of a private key in PEM, OpenSSH or OpenPGP format.
-const PRIVATE_KEY_MARKERS: [&str; 2] = ["PRIVATE KEY-----", "PRIVATE KEY BLOCK-----"];
+const OTHERS_READ: u32 = 0o004;
 const PASSWORD_FILES: [&str; 4] = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-"];
 /// The files in which ufw keeps its state.
 const UFW_FILES: [&str; 8] = [
@@ -42,10 +47,9 @@ const UFW_FILES: [&str; 8] = [
 ];
 
 const UNSUPPORTED_REASON: &str = "undo does not support this kind of change";
-const OVER_LIMIT_REASON: &str = "the previous content exceeded the size limit of the undo data";
 const GENERATED_KEY_REASON: &str = "a generated key cannot be created again";
 const SECRET_REASON: &str =
-    "the previous content may be secret, and was not kept (see `undo_secrets`)";
+    "the previous content may be secret, and is kept only with a vault password or `undo_secrets`";
 
 /// The recording of one request.
 struct Capture {
@@ -54,6 +58,12 @@ struct Capture {
     secrets: TaskSecrets,
     /// True if the task's files come from the playbook, which can write them again.
     owns_files: bool,
+    /// The handlers that the task notifies.
+    handlers: Vec<String>,
+    /// True for a task, as opposed to a handler.
+    is_task: bool,
+    /// The files from which the next file is copied.
+    sources: Vec<CopySource>,
     /// The manager of the units that the module works on; `None` for global units.
     manager: Option<ServiceManager>,
     /// The resources whose new state has yet to be recorded.
@@ -92,12 +102,23 @@ pub fn begin_undo_recording(
         recording,
         secrets: secrets.clone(),
         owns_files: traits.owns_files,
+        handlers: Vec::new(),
+        is_task: false,
+        sources: Vec::new(),
         manager: Some(ServiceManager::System),
         watched: Vec::new(),
         detailed_change: None,
         failure: None,
         warnings: Vec::new(),
     });
+}
+
+/// Adds what shows which files feed the same service. Call it after [`begin_undo_recording`].
+pub fn record_notifications(host: &mut Host, request: &Request) {
+    let Some(capture) = host.memory.agent.get_mut::<Capture>() else { return };
+    let handlers = request.notified_handlers.iter();
+    capture.handlers = handlers.map(|pending| capture.secrets.mask(&pending.handler)).collect();
+    capture.is_task = request.record.is_some();
 }
 
 /// Records the state in which a request has left its resources, and adds to its result what could
@@ -187,6 +208,16 @@ impl Host {
                 watched.must_differ = change.action != Action::Create || watched.before.is_some();
             }
         });
+    }
+
+    /// Notes that the next file that the module writes is copied from `source`.
+    pub(crate) fn record_copy_source(&mut self, source: &Path) {
+        let capture = self.memory.agent.get_mut::<Capture>().filter(|_| self.live);
+        let Some(capture) = capture else { return };
+        let source = source.canonicalize().unwrap_or_else(|_| source.to_owned());
+        let name = capture.secrets.mask(&Resource::of_path(&source).id.name);
+        let (path, stamp) = (Resource::new(Kind::File, name), size_and_mtime(&source));
+        capture.sources.push(CopySource { path, stamp });
     }
 
     /// Records a temporary path that has just been created.
@@ -280,11 +311,6 @@ impl Capture {
     }
 }
 
-fn has_private_key(content: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(content);
-    PRIVATE_KEY_MARKERS.iter().any(|marker| text.contains(marker))
-}
-
 /// Lists everything below a directory, without following links. Returns `None` if that is
 /// unreadable, or more than `MAX_TREE_ENTRIES` entries or `max_bytes` bytes.
 fn descendants(directory: &Path, max_bytes: u64) -> Option<Vec<PathBuf>> {
@@ -317,6 +343,14 @@ impl Recorder<'_> {
     fn add_irreversible(&mut self, label: &str, reason: &str) {
         let [label, reason] = [label, reason].map(|text| self.capture.secrets.mask(text));
         self.append(&Record::Irreversible { label, reason });
+    }
+
+    fn add_unrecorded_path(&mut self, label: &str, reason: &str) {
+        self.append(&Record::UnrecordedPath(UnrecordedPath {
+            label: self.capture.secrets.mask(label),
+            reason: reason.to_owned(),
+            handlers: self.capture.handlers.clone(),
+        }));
     }
 
     fn add_error(&mut self, label: &str, error: &ModuleError) {
@@ -360,8 +394,10 @@ impl Recorder<'_> {
                 is_secret,
                 hides_diff: self.host.hides_diff(),
                 unsaved_reason,
+                handlers: Vec::new(),
+                is_dangling: false,
             });
-            self.append(&Record::After { resource, state: after });
+            self.append(&Record::After { resource, state: after, origin: None });
         }
     }
 
@@ -373,7 +409,11 @@ impl Recorder<'_> {
 
     fn add_restart(&mut self, resource: &Resource, is_reload: bool) {
         if self.check_no_secrets(resource, &None) {
-            self.append(&Record::Restart { resource: resource.clone(), is_reload });
+            self.append(&Record::Restart {
+                resource: resource.clone(),
+                is_reload,
+                is_task: self.capture.is_task,
+            });
         }
     }
 
@@ -382,7 +422,7 @@ impl Recorder<'_> {
         let resource = Resource::of_path(resolved);
         if options.content && resolved.symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
             let Some(descendant_paths) = descendants(resolved, self.writer.bytes_left()) else {
-                return self.add_irreversible(&resource.label(), OVER_LIMIT_REASON);
+                return self.add_unrecorded_path(&resource.label(), OVER_LIMIT_REASON);
             };
             self.watch(resource, options);
             descendant_paths
@@ -403,12 +443,18 @@ impl Recorder<'_> {
             return;
         }
         let hash = state.as_ref().and_then(|state| state.get(CONTENT_FIELD));
-        let is_secret = hash.is_some() && self.is_secret(&resource, content.as_deref());
-        let unsaved_reason = match (hash, content) {
+        let is_secret = hash.is_some()
+            && (self.is_secret(&resource, content.as_deref())
+                || content.as_ref().is_some_and(|content| !content.is_empty())
+                    && self.is_known_secret(&resource, &state));
+        // An undo needs only the content that the resource had before the run.
+        let is_first =
+            (hash.is_some() || state.is_none()) && self.writer.backed_up.insert(resource.clone());
+        let recording = &self.writer.recording;
+        let encrypts = is_secret || recording.has_team_key && !is_world_readable(&resource, &state);
+        let unsaved_reason = match (hash.filter(|_| is_first), content) {
             (None, _) => None,
-            _ if is_secret && !self.writer.recording.limits.keeps_secrets => {
-                Some(SECRET_REASON.to_owned())
-            }
+            _ if is_secret && recording.keys.0.is_empty() => Some(SECRET_REASON.to_owned()),
             (Some(_), None) => Some(format!(
                 "the previous content was unreadable or larger than {} MiB",
                 MAX_FILE_BYTES >> 20
@@ -416,19 +462,24 @@ impl Recorder<'_> {
             (Some(_), Some(content)) if content.len() as u64 > self.writer.bytes_left() => {
                 Some(OVER_LIMIT_REASON.to_owned())
             }
-            (Some(hash), Some(content)) => {
-                self.writer.save(hash, &content).err().inspect(|why| self.capture.warn(why))
-            }
+            (Some(hash), Some(content)) => self
+                .writer
+                .save(hash, content, encrypts)
+                .err()
+                .inspect(|why| self.capture.warn(why)),
         };
         // An undo must not keep or show the new content either.
         let is_secret = is_secret || self.host.secret;
         let before = state.clone();
+        let is_link = state.as_ref().is_some_and(|state| state.contains_key("target"));
         self.append(&Record::Before {
             resource: resource.clone(),
             state,
             is_secret,
             hides_diff: self.host.hides_diff(),
             unsaved_reason,
+            handlers: self.capture.handlers.clone(),
+            is_dangling: is_link && !to_path(&resource.id.name).exists(),
         });
         self.capture.watched.push(Watched { resource, options, before, must_differ: false });
     }
@@ -453,6 +504,25 @@ impl Recorder<'_> {
                     || storage::has_secret_cron_entries()
             }
         }
+    }
+
+    fn is_known_secret(&mut self, resource: &Resource, state: &State) -> bool {
+        let Some((path, state)) = resource.id.path().zip(state.as_ref()) else { return false };
+        field(state, "uid").parse().is_ok_and(|uid| {
+            self.writer.secrets.contains(self.host, &path, uid, field(state, CONTENT_FIELD))
+        })
+    }
+
+    /// Returns where the content that was just written to a file comes from.
+    fn take_origin(&mut self, resource: &Resource, state: &State) -> Option<ContentOrigin> {
+        let (path, digest) = resource.id.path().zip(state.as_ref()?.get(CONTENT_FIELD))?;
+        if self.host.secret {
+            self.writer.secrets.add_digest(digest);
+        }
+        original_of_backup(&path).is_none().then(|| ContentOrigin {
+            is_declared: self.capture.owns_files || self.writer.recording.is_undo,
+            sources: std::mem::take(&mut self.capture.sources),
+        })
     }
 
     /// Records the new state of a watched resource.
@@ -487,7 +557,8 @@ impl Recorder<'_> {
             }
             _ => {}
         }
-        self.append(&Record::After { resource: resource.clone(), state });
+        let origin = self.take_origin(&resource, &state);
+        self.append(&Record::After { resource: resource.clone(), state, origin });
         if let Some(path) = resource.id.path().filter(|_| is_new_directory) {
             // If the tree is too large, an undo finds the directory not empty and reports that.
             let descendant_paths = descendants(&path, MAX_FILE_BYTES).unwrap_or_default();
@@ -645,6 +716,12 @@ impl Recorder<'_> {
             }
         }
     }
+}
+
+/// Returns false for a crontab, and for a file that not all users may read.
+fn is_world_readable(resource: &Resource, state: &State) -> bool {
+    let mode = state.as_ref().and_then(|state| u32::from_str_radix(field(state, "mode"), 8).ok());
+    resource.kind() != Some(Kind::Crontab) && mode.is_none_or(|mode| mode & OTHERS_READ != 0)
 }
 
 fn has_moved_home(before: &Fields, after: &Fields) -> bool {

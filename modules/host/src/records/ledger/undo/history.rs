@@ -1,12 +1,16 @@
 //! Follows resources back through the logs of the runs to revert.
 
-use super::model::{Fields, Record, State, fields};
+use super::home_owners::HomeOwners;
+use super::model::{
+    CONTENT_FIELD, ContentOrigin, Fields, OVER_LIMIT_REASON, Record, State, UnrecordedPath, fields,
+};
 use super::resource::Resource;
 use super::store;
 use crate::calls::io_error_message;
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
+use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::path::PathBuf;
 
@@ -23,6 +27,25 @@ pub(super) struct History {
     pub(super) run_directories: Vec<PathBuf>,
     /// The paths that did not exist before the oldest run, including temporary ones.
     new_paths: HashSet<String>,
+    /// The files that the runs have changed, and then returned to their previous content.
+    unchanged_files: HashSet<String>,
+    pub(super) unrecorded_paths: Vec<UnrecordedPath>,
+    /// True if a log is incomplete.
+    pub(super) is_damaged: bool,
+    pub(super) home_owners: HomeOwners,
+    /// The indexes of the resources that notify no handler, since a task last restarted a service.
+    awaiting_restart: Vec<usize>,
+}
+
+/// Files that are restored together or not at all.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) enum Group {
+    /// Their tasks notify this handler.
+    Handler(String),
+    /// Their tasks notify nothing, and precede a task that restarts this service.
+    Restart(String),
+    /// Certificates and private keys with this base name or directory.
+    KeyPair(String),
 }
 
 #[derive(Default)]
@@ -33,6 +56,10 @@ pub(super) struct ResourceHistory {
     pub(super) hides_diff: bool,
     /// Why a previous content was not kept.
     pub(super) unsaved_reason: Option<String>,
+    pub(super) groups: IndexSet<Group>,
+    pub(super) origin: ContentOrigin,
+    /// True if it was a link to nothing before the runs.
+    pub(super) was_dangling: bool,
 }
 
 /// The net change of a resource in one run.
@@ -85,10 +112,11 @@ impl History {
                 continue;
             }
             let label = format!("some changes of the run {id}");
-            match store::read_log(&directory) {
+            match store::read_log(&directory, &run) {
                 Ok((records, is_damaged)) => {
                     let damage = is_damaged.then(|| (label, "their record is damaged".to_owned()));
                     history.irreversible.extend(damage);
+                    history.is_damaged |= is_damaged;
                     for record in records {
                         history.add_record(run_index, run.is_unfinished_undo(), record);
                     }
@@ -97,6 +125,7 @@ impl History {
                     let reason =
                         format!("their record is unreadable: {}", io_error_message(&error));
                     history.irreversible.push((label, reason));
+                    history.is_damaged = true;
                 }
             }
             history.run_directories.push(directory);
@@ -111,11 +140,60 @@ impl History {
         path.match_indices('/').any(|(end, _)| self.new_paths.contains(&path[..end]))
     }
 
+    /// Returns true if whatever a path has held during the runs was made by them, or is still there.
+    pub(super) fn is_scratch_path(&self, path: &str) -> bool {
+        self.new_paths.contains(path)
+            || self.unchanged_files.contains(path)
+            || self.is_in_new_directory(path)
+    }
+
+    /// Rewrites the recorded states of the files whose ownership changes with an account.
+    pub(super) fn set_home_owners(&mut self, owners: HomeOwners) {
+        for (resource, changes) in &mut self.resources {
+            for transition in &mut changes.transitions {
+                owners.adjust(resource, &mut transition.before);
+                transition.after.iter_mut().for_each(|state| owners.adjust(resource, state));
+            }
+        }
+        self.home_owners = owners;
+    }
+
+    /// Adds where a file's content comes from. A copy of a copy has the sources of both.
+    fn add_origin(&mut self, resource: &Resource, origin: &ContentOrigin) {
+        let files = origin.sources.iter().map(|source| &source.path).chain([resource]);
+        let inherited = files
+            .filter_map(|file| self.resources.get(file))
+            .flat_map(|changes| &changes.origin.sources);
+        let sources: IndexSet<_> = inherited.chain(&origin.sources).cloned().collect();
+        if let Some(changes) = self.resources.get_mut(resource) {
+            changes.origin.is_declared |= origin.is_declared;
+            changes.origin.sources = sources.into_iter().collect();
+        }
+    }
+
     /// Merges one log record into the history. `run` is the index of its run, oldest first.
     fn add_record(&mut self, run: usize, is_unfinished_undo: bool, record: Record) {
         match record {
-            Record::Before { resource, state, is_secret, hides_diff, unsaved_reason } => {
-                let resource_history = self.resources.entry(resource).or_default();
+            Record::Before {
+                resource,
+                mut state,
+                is_secret,
+                hides_diff,
+                unsaved_reason,
+                handlers,
+                is_dangling,
+            } => {
+                // Only a running service is restarted. If a retry finds it down, that restart broke it.
+                if self.restarts.contains_key(&resource)
+                    && let Some(running) = state.as_mut().and_then(|state| state.get_mut("running"))
+                {
+                    *running = true.to_string();
+                }
+                let entry = self.resources.entry(resource);
+                self.awaiting_restart.extend(handlers.is_empty().then_some(entry.index()));
+                let resource_history = entry.or_default();
+                resource_history.groups.extend(handlers.into_iter().map(Group::Handler));
+                resource_history.was_dangling |= is_dangling;
                 resource_history.is_secret |= is_secret;
                 resource_history.hides_diff |= hides_diff;
                 resource_history.unsaved_reason =
@@ -131,7 +209,8 @@ impl History {
                     }),
                 }
             }
-            Record::After { resource, state } => {
+            Record::After { resource, state, origin } => {
+                origin.iter().for_each(|origin| self.add_origin(&resource, origin));
                 let resource_history = self.resources.get_mut(&resource);
                 if let Some(last) = resource_history
                     .and_then(|resource_history| resource_history.transitions.last_mut())
@@ -140,8 +219,17 @@ impl History {
                     last.after = Some(merge_states(last.after.take().flatten(), &state));
                 }
             }
-            Record::Restart { resource, is_reload } => {
+            Record::Restart { resource, is_reload, is_task } => {
+                if is_task && resource.as_service().is_some() {
+                    for index in std::mem::take(&mut self.awaiting_restart) {
+                        self.resources[index].groups.insert(Group::Restart(resource.label()));
+                    }
+                }
                 *self.restarts.entry(resource).or_insert(true) &= is_reload;
+            }
+            Record::UnrecordedPath(path) => self.unrecorded_paths.push(path),
+            Record::Irreversible { label, reason } if reason == OVER_LIMIT_REASON => {
+                self.unrecorded_paths.push(UnrecordedPath { label, reason, handlers: Vec::new() });
             }
             Record::Irreversible { label, reason } => self.irreversible.push((label, reason)),
         }
@@ -171,6 +259,7 @@ impl History {
             {
                 self.new_paths.insert(path.to_owned());
             }
+            let has_content = resource_history.has_field(CONTENT_FIELD);
             resource_history.transitions.retain_mut(|transition| {
                 if let (Some(Kind::User), Some(before), Some(Some(after))) =
                     (resource.kind(), &mut transition.before, &mut transition.after)
@@ -181,6 +270,9 @@ impl History {
                 }
                 transition.after.as_ref() != Some(&transition.before)
             });
+            if has_content && resource_history.transitions.is_empty() {
+                self.unchanged_files.insert(resource.id.name.clone());
+            }
             !resource_history.transitions.is_empty()
         });
     }
@@ -205,10 +297,15 @@ impl Transition {
 impl ResourceHistory {
     /// Returns true if any recorded state has this field.
     pub(super) fn has_field(&self, name: &str) -> bool {
-        let mut states = self.transitions.iter().flat_map(|transition| {
+        self.values(name).next().is_some()
+    }
+
+    /// Returns all recorded values of a field.
+    pub(super) fn values<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let states = self.transitions.iter().flat_map(|transition| {
             transition.before.iter().chain(transition.after.iter().flatten())
         });
-        states.any(|state| state.contains_key(name))
+        states.filter_map(move |state| state.get(name)).map(String::as_str)
     }
 
     /// Returns the recorded state before the oldest run.
@@ -277,13 +374,15 @@ mod tests {
                 state,
                 is_secret,
                 hides_diff: false,
+                handlers: Vec::new(),
+                is_dangling: false,
                 unsaved_reason,
             };
             history.add_record(run, false, before);
             history.add_record(
                 run,
                 false,
-                Record::After { resource: resource.clone(), state: after },
+                Record::After { resource: resource.clone(), state: after, origin: None },
             );
         }
         let target = history.resources[&resource].restore_target(&current);

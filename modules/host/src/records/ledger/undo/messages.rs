@@ -1,10 +1,14 @@
 //! What the controller and an agent exchange about undo data.
 
+use super::holds::{Assessment, Holds};
+use super::resource::Resource;
+use crate::records::ledger::journal::encryption::RecordKeys;
+use crate::records::ledger::model::Deployment;
 use protocol::ledger::TaskOwner;
 use protocol::protection::Protection;
 use protocol::wire::Encoded;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 /// How much undo data each user keeps for a project on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,7 +18,8 @@ pub struct UndoLimits {
     pub runs: usize,
     /// The total size.
     pub bytes: u64,
-    /// If true, the previous content of secret files and password hashes is kept too.
+    /// If true, the previous content of secret files and password hashes is kept even without a
+    /// vault password.
     pub keeps_secrets: bool,
 }
 
@@ -27,11 +32,16 @@ impl Default for UndoLimits {
 /// The run under which an agent keeps the undo data of a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UndoRecording {
-    pub(super) owner: TaskOwner,
-    pub(super) run: String,
+    pub(in crate::records::ledger) owner: TaskOwner,
+    pub(in crate::records::ledger) run: String,
     pub(super) started: u64,
     pub(super) is_undo: bool,
     pub(super) limits: UndoLimits,
+    #[serde(default)]
+    pub(super) keys: RecordKeys,
+    /// True if `keys` come from vault passwords, which teammates have too.
+    #[serde(default)]
+    pub(super) has_team_key: bool,
 }
 
 impl UndoRecording {
@@ -43,7 +53,22 @@ impl UndoRecording {
         is_undo: bool,
         limits: UndoLimits,
     ) -> UndoRecording {
-        UndoRecording { owner, run, started, is_undo, limits }
+        UndoRecording {
+            owner,
+            run,
+            started,
+            is_undo,
+            limits,
+            keys: RecordKeys::default(),
+            has_team_key: false,
+        }
+    }
+
+    /// Sets the keys that encrypt previous contents.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_keys(self, keys: RecordKeys, has_team_key: bool) -> UndoRecording {
+        UndoRecording { keys, has_team_key, ..self }
     }
 
     pub(in crate::records::ledger) fn is_undo(&self) -> bool {
@@ -74,6 +99,16 @@ pub struct StoredRun {
     pub is_expired: bool,
     /// How the run ended, followed by the runs that resumed it. A killed run has no entry.
     pub ends: Vec<RunEnd>,
+    /// The host's name at the time, from which its keys were derived. Earlier releases omit it.
+    #[doc(hidden)]
+    pub host: Option<String>,
+    /// True if the run had `undo_secrets`, and so used its operator's key.
+    #[doc(hidden)]
+    pub has_personal_key: bool,
+    /// The length of the log when the run ended.
+    pub(super) log_bytes: Option<u64>,
+    /// A digest of the names of the resources that the run changed.
+    pub(super) footprint: Option<String>,
 }
 
 impl StoredRun {
@@ -82,6 +117,12 @@ impl StoredRun {
     pub fn is_significant(&self) -> bool {
         let is_reported = self.ends.is_empty() || self.ends.iter().any(|end| end.has_reported);
         self.has_changes && is_reported || self.ends.iter().any(|end| !end.irreversible.is_empty())
+    }
+
+    /// Returns true if the run, or the last run that resumed it, has succeeded.
+    #[doc(hidden)]
+    pub fn has_succeeded(&self) -> bool {
+        self.ends.last().is_some_and(|end| end.has_succeeded)
     }
 
     /// Returns true for an undo that was interrupted or has failed.
@@ -163,15 +204,44 @@ pub enum UndoStep {
     RemoveGroups,
     /// Removes new packages if the value is true, and otherwise lists them.
     RemovePackages(bool),
+    /// Precedes all other steps, and only finds out what they would do.
+    #[doc(hidden)]
+    Assess,
 }
 
 /// A request to plan or perform one step of an undo.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct StepRequest {
-    pub(super) owner: TaskOwner,
-    pub(super) runs: Vec<String>,
+    pub(in crate::records::ledger) owner: TaskOwner,
+    pub(in crate::records::ledger) runs: Vec<String>,
     pub(in crate::records::ledger) step: UndoStep,
     pub(super) protection: Protection,
+    #[serde(default)]
+    pub(super) context: StepContext,
+}
+
+/// What all steps of an undo on one machine share.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct StepContext {
+    /// The keys of the runs to revert.
+    pub(super) keys: RecordKeys,
+    pub(super) removes_packages: bool,
+    /// The size of the contents that the undo itself may back up.
+    pub(super) backup_bytes: u64,
+    pub(super) held: HashSet<Resource>,
+}
+
+impl StepContext {
+    /// Creates a context in which nothing is held yet.
+    pub fn new(keys: RecordKeys, removes_packages: bool, limits: UndoLimits) -> StepContext {
+        let backup_bytes = if limits.runs == 0 { 0 } else { limits.bytes };
+        StepContext { keys, removes_packages, backup_bytes, held: HashSet::new() }
+    }
+
+    /// Makes the following steps leave these resources alone.
+    pub fn hold(&mut self, holds: &Holds) {
+        self.held = holds.held.iter().map(|(resource, _)| resource.clone()).collect();
+    }
 }
 
 impl StepRequest {
@@ -182,7 +252,18 @@ impl StepRequest {
         step: UndoStep,
         protection: Protection,
     ) -> StepRequest {
-        StepRequest { owner, runs, step, protection }
+        StepRequest { owner, runs, step, protection, context: StepContext::default() }
+    }
+
+    /// Sets what the steps share.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_context(self, context: StepContext) -> StepRequest {
+        StepRequest { context, ..self }
+    }
+
+    pub(super) fn reverts(&self, deployment: &Deployment) -> bool {
+        deployment.project == self.owner.project && deployment.host == self.owner.host
     }
 }
 
@@ -194,4 +275,8 @@ pub struct StepAnswer {
     pub unrestored: Vec<(String, String)>,
     /// From `RestoreAccounts`: the users to remove.
     pub new_users: Vec<String>,
+    /// From `Assess`.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub assessment: Assessment,
 }

@@ -7,6 +7,10 @@ use std::collections::BTreeMap;
 /// The field that holds the digest of a file, crontab, password hash or set of firewall rules.
 pub(super) const CONTENT_FIELD: &str = "content";
 
+/// Logs of earlier releases identify an unrecorded tree only by this text, so it cannot change.
+pub(super) const OVER_LIMIT_REASON: &str =
+    "the previous content exceeded the size limit of the undo data";
+
 /// The observed attributes of a resource. Those that a change cannot affect may be left out.
 pub(super) type Fields = BTreeMap<String, String>;
 /// The state of a resource; `None` if it does not exist.
@@ -29,20 +33,56 @@ pub(super) enum Record {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[serde(rename = "unsaved")]
         unsaved_reason: Option<String>,
+        /// The handlers that the task notifies.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        handlers: Vec<String>,
+        /// True for a link whose target does not exist.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_dangling: bool,
     },
     After {
         resource: Resource,
         state: State,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        origin: Option<ContentOrigin>,
     },
     Restart {
         resource: Resource,
         is_reload: bool,
+        /// True if a task restarted it, as opposed to a handler.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_task: bool,
     },
     /// A change that cannot be undone.
-    Irreversible {
-        label: String,
-        reason: String,
-    },
+    Irreversible { label: String, reason: String },
+    /// A path that was changed or removed without a record of its previous state.
+    UnrecordedPath(UnrecordedPath),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct UnrecordedPath {
+    /// The path, with secrets masked.
+    pub(super) label: String,
+    pub(super) reason: String,
+    pub(super) handlers: Vec<String>,
+}
+
+/// Where the new content of a file comes from.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct ContentOrigin {
+    /// True if the task declares the whole file.
+    pub(super) is_declared: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) sources: Vec<CopySource>,
+}
+
+/// A file on the host from which a task has copied.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct CopySource {
+    pub(super) path: Resource,
+    /// Its size and modification time at that moment.
+    pub(super) stamp: Option<String>,
 }
 
 /// Builds fields from names and values.

@@ -1,13 +1,16 @@
 //! Plans or performs one step of an undo.
 
 mod accounts;
+mod assess;
 mod firewall;
+mod other_owners;
 mod packages;
 mod paths;
 mod services;
 mod settings;
 
 use super::history::{History, ResourceHistory, RestoreTarget};
+use super::home_owners::HomeOwners;
 use super::messages::{StepAnswer, StepRequest, UndoStep};
 use super::model::{CONTENT_FIELD, Fields, State, field};
 use super::observe::{ObserveOptions, observe};
@@ -57,7 +60,7 @@ pub(in crate::records::ledger) struct PreparedUndoStep<'a> {
 struct Restorer<'a> {
     host: &'a mut Host,
     history: &'a History,
-    protection: &'a Protection,
+    request: &'a StepRequest,
     answer: &'a mut StepAnswer,
     /// The first error. The other resources are still restored.
     error: Option<ModuleError>,
@@ -71,7 +74,10 @@ impl<'a> PreparedUndoStep<'a> {
         modules: ModuleRegistry<'a>,
         request: StepRequest,
     ) -> PreparedUndoStep<'a> {
-        let history = History::read(&request.owner, &request.runs);
+        let mut history = History::read(&request.owner, &request.runs);
+        history.set_home_owners(HomeOwners::find(host, &history));
+        // No step can change a resource that is not in its history.
+        history.resources.retain(|resource, _| !request.context.held.contains(resource));
         let packages = PackagePlan::for_step(host, modules, &history, &request);
         PreparedUndoStep { request, modules, history, packages }
     }
@@ -83,9 +89,10 @@ impl<'a> PreparedUndoStep<'a> {
         answer: &mut StepAnswer,
     ) -> Result<Outcome, ModuleError> {
         *answer = StepAnswer::default();
-        let (history, protection) = (&self.history, &self.request.protection);
-        let mut restorer = Restorer { host, history, protection, answer, error: None };
+        let (history, request) = (&self.history, &self.request);
+        let mut restorer = Restorer { host, history, request, answer, error: None };
         match &self.request.step {
+            UndoStep::Assess => restorer.answer.assessment = restorer.assess()?,
             UndoStep::StopServices => {
                 restorer.record_rollback_time();
                 restorer.list_irreversible();
@@ -187,7 +194,8 @@ impl Restorer<'_> {
             content: history.has_field(CONTENT_FIELD),
             flags: history.has_field("flags"),
         };
-        let current = observe(self.host, resource, options)?.state;
+        let mut current = observe(self.host, resource, options)?.state;
+        self.history.home_owners.adjust(resource, &mut current);
         let target = history.restore_target(&current);
         Ok((current, target))
     }
@@ -198,20 +206,27 @@ impl Restorer<'_> {
         state: &Fields,
         history: &ResourceHistory,
     ) -> Result<Vec<u8>, Obstacle> {
-        store::read_content(&self.history.run_directories, field(state, CONTENT_FIELD)).ok_or_else(
-            || {
-                history
-                    .unsaved_reason
-                    .as_deref()
-                    .unwrap_or("its saved content is missing or damaged")
-                    .into()
-            },
-        )
+        let (directories, hash) = (&self.history.run_directories, field(state, CONTENT_FIELD));
+        store::read_content(directories, hash, &self.request.context.keys).ok_or_else(|| {
+            if self.is_encrypted(state) {
+                return "its previous content is encrypted; pass the vault password of that run"
+                    .into();
+            }
+            history
+                .unsaved_reason
+                .as_deref()
+                .unwrap_or("its saved content is missing or damaged")
+                .into()
+        })
+    }
+
+    fn is_encrypted(&self, state: &Fields) -> bool {
+        store::is_encrypted(&self.history.run_directories, field(state, CONTENT_FIELD))
     }
 
     /// Fails if `engine_protect` forbids removing a resource.
     fn require_removable(&self, kind: &str, name: &str) -> RestoreResult {
-        require_removable(self.protection, kind, name)
+        require_removable(&self.request.protection, kind, name)
     }
 }
 

@@ -3,12 +3,17 @@
 
 use super::messages::{RunEnd, StoredRun, UndoRecording};
 use super::model::Record;
+use super::resource::Resource;
+use super::retention::{self, Fate};
+use super::secrecy::KnownSecrets;
 use crate::calls::io_error_message;
+use crate::records::ledger::journal::encryption::RecordKeys;
 use crate::records::ledger::model::digest as short_digest;
 use crate::records::ledger::queries::RunReport;
 use crate::state_files::store;
 use formats::digest;
 use protocol::ledger::TaskOwner;
+use std::collections::HashSet;
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
@@ -17,8 +22,7 @@ use std::path::{Path, PathBuf};
 const VERSION: u32 = 1;
 const METADATA_FILE: &str = "run.json";
 const LOG_FILE: &str = "changes.jsonl";
-/// The number of runs whose metadata is kept, as in the ledger's history.
-const MAX_RUNS_WITH_METADATA: usize = 100;
+const ENCRYPTED_EXTENSION: &str = "enc";
 /// The store takes at most this fraction of the free space, so that tasks do not run out of it.
 const FREE_SPACE_DIVISOR: u64 = 10;
 /// Nothing is recorded on a file system with less free space.
@@ -34,9 +38,33 @@ fn owner_directory(owner: &TaskOwner) -> Option<PathBuf> {
 }
 
 /// Returns the directory of a run; `None` without a home directory or for an invalid ID.
-pub(super) fn run_directory(owner: &TaskOwner, run: &str) -> Option<PathBuf> {
+pub(in crate::records::ledger) fn run_directory(owner: &TaskOwner, run: &str) -> Option<PathBuf> {
     let is_valid = !run.is_empty() && run.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     Some(owner_directory(owner).filter(|_| is_valid)?.join(run))
+}
+
+/// Moves the runs of a host or project that has been renamed.
+#[allow(dead_code, reason = "the ledger is about to use it")]
+pub(in crate::records::ledger) fn move_store(
+    from: &TaskOwner,
+    to: &TaskOwner,
+) -> Result<(), String> {
+    let Some((from, to)) = owner_directory(from).zip(owner_directory(to)) else { return Ok(()) };
+    // One run may have used both names. Its data then stays apart.
+    for run in entries(&from).filter(|run| !to.join(run.file_name()).exists()) {
+        store::create_directory(&to)
+            .and_then(|()| fs::rename(run.path(), to.join(run.file_name())))
+            .map_err(|error| cannot_write(&to, &error))?;
+    }
+    Ok(())
+}
+
+/// Deletes all undo data of a project on an inventory host.
+pub(in crate::records::ledger) fn delete_store(owner: &TaskOwner) -> Result<(), String> {
+    let Some(directory) = owner_directory(owner).filter(|path| path.exists()) else {
+        return Ok(());
+    };
+    fs::remove_dir_all(&directory).map_err(|error| cannot_write(&directory, &error))
 }
 
 /// Creates a run's directory, and makes the whole store private.
@@ -57,7 +85,9 @@ fn update_run_metadata(
         if run.id.is_empty() {
             (run.version, run.id) = (VERSION, recording.run.clone());
             (run.started, run.is_undo) = (recording.started, recording.is_undo);
+            run.host = Some(recording.owner.host.clone());
         }
+        run.has_personal_key |= recording.limits.keeps_secrets;
         change(run);
     };
     store::edit_volatile(&directory.join(METADATA_FILE), update, |_| false)
@@ -118,7 +148,7 @@ fn expire(directory: &Path) -> Result<(), String> {
 }
 
 /// Records the end of a run, and deletes the data of the runs beyond the limit. Does nothing if the
-/// run has neither changed nor reported anything.
+/// run has neither changed nor reported anything, and has ended as well as the previous one.
 pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), String> {
     let Some((recording, host_run)) = report.recording.as_ref().zip(report.run.hosts.first())
     else {
@@ -126,17 +156,15 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
     };
     let Some(directory) = run_directory(&recording.owner, &recording.run) else { return Ok(()) };
     let has_reported = host_run.changed + host_run.failed > 0;
-    if !has_reported && report.irreversible.is_empty() && !directory.exists() {
+    let has_succeeded = host_run.failed == 0 && !report.is_interrupted;
+    // An undo returns to the last success, so it must know of one that follows a failure.
+    let is_news = has_reported || !has_succeeded || !report.irreversible.is_empty();
+    if !is_news && !directory.exists() && !has_last_run_failed(&recording.owner) {
         return Ok(());
     }
     let Some(runs_directory) = directory.parent() else { return Ok(()) };
     if recording.limits.runs == 0 && !directory.exists() {
-        return match fs::remove_dir_all(runs_directory) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(cannot_write(runs_directory, &error))
-            }
-            _ => Ok(()),
-        };
+        return delete_store(&recording.owner);
     }
     // After a power failure, a run that is marked as ended must have its whole log.
     if let Ok(log) = File::open(directory.join(LOG_FILE)) {
@@ -145,12 +173,15 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
     let end = RunEnd {
         run: report.run.id.clone(),
         has_reported,
-        has_succeeded: host_run.failed == 0 && !report.is_interrupted,
+        has_succeeded,
         irreversible: report.irreversible.clone(),
         unreported: report.unreported.clone(),
         users: report.users.clone(),
     };
+    let log = fs::read(directory.join(LOG_FILE)).ok();
     update_run_metadata(&directory, recording, |run| {
+        run.log_bytes = log.as_ref().map(|log| log.len() as u64);
+        run.footprint = log.as_ref().map(|log| retention::footprint(&parse_log(log).0));
         run.ends.retain(|existing| existing.run != end.run);
         run.ends.push(end);
     })?;
@@ -158,24 +189,35 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
     if recording.is_undo {
         return Ok(());
     }
-    let mut kept = 0;
-    for (age, run) in stored_runs(&recording.owner)?.iter().rev().enumerate() {
+    let runs = stored_runs(&recording.owner)?;
+    for (run, fate) in retention::surplus_runs(&runs, recording.limits.runs) {
         let directory = runs_directory.join(&run.id);
-        if age >= MAX_RUNS_WITH_METADATA {
-            fs::remove_dir_all(&directory).map_err(|error| cannot_write(&directory, &error))?;
-        } else if run.has_changes && !run.is_expired {
-            if kept >= recording.limits.runs {
-                expire(&directory)?;
+        match fate {
+            Fate::Expire => expire(&directory)?,
+            Fate::Forget => {
+                fs::remove_dir_all(&directory).map_err(|error| cannot_write(&directory, &error))?;
             }
-            kept += usize::from(run.is_significant());
         }
     }
     Ok(())
 }
 
-/// Reads a run's log. Returns its records, and whether any line was unreadable.
-pub(super) fn read_log(directory: &Path) -> io::Result<(Vec<Record>, bool)> {
+fn has_last_run_failed(owner: &TaskOwner) -> bool {
+    stored_runs(owner).is_ok_and(|runs| runs.last().is_some_and(|run| !run.has_succeeded()))
+}
+
+/// Reads a run's log. Returns its records, and whether any are unreadable or missing.
+pub(super) fn read_log(directory: &Path, run: &StoredRun) -> io::Result<(Vec<Record>, bool)> {
     let bytes = fs::read(directory.join(LOG_FILE))?;
+    let (records, is_damaged) = parse_log(&bytes);
+    let is_truncated = match run.log_bytes {
+        Some(expected) => (bytes.len() as u64) < expected,
+        None => bytes.is_empty() && !run.ends.is_empty(),
+    };
+    Ok((records, is_damaged || is_truncated))
+}
+
+fn parse_log(bytes: &[u8]) -> (Vec<Record>, bool) {
     let (mut records, mut is_damaged) = (Vec::new(), false);
     for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
         match serde_json::from_slice(line) {
@@ -183,15 +225,31 @@ pub(super) fn read_log(directory: &Path) -> io::Result<(Vec<Record>, bool)> {
             Err(_) => is_damaged = true,
         }
     }
-    Ok((records, is_damaged))
+    (records, is_damaged)
+}
+
+fn encrypted_path(directory: &Path, hash: &str) -> PathBuf {
+    directory.join(format!("{hash}.{ENCRYPTED_EXTENSION}"))
+}
+
+/// Returns true if one of these runs has encrypted the content with this digest.
+pub(super) fn is_encrypted(directories: &[PathBuf], hash: &str) -> bool {
+    directories.iter().any(|directory| encrypted_path(directory, hash).exists())
 }
 
 /// Returns the content with this digest from any of these runs, unless it is missing or damaged.
-pub(super) fn read_content(directories: &[PathBuf], hash: &str) -> Option<Vec<u8>> {
+pub(super) fn read_content(
+    directories: &[PathBuf],
+    hash: &str,
+    keys: &RecordKeys,
+) -> Option<Vec<u8>> {
     if !hash.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return None;
     }
-    let mut copies = directories.iter().filter_map(|directory| fs::read(directory.join(hash)).ok());
+    let mut copies = directories.iter().filter_map(|directory| {
+        let decrypt = || keys.decrypt(&fs::read(encrypted_path(directory, hash)).ok()?);
+        fs::read(directory.join(hash)).ok().or_else(decrypt)
+    });
     copies.find(|bytes| digest::content_hash(bytes) == hash)
 }
 
@@ -201,6 +259,9 @@ pub(super) struct UndoLogWriter {
     /// True if this run has written a secret into a crontab. The ledger records that only when the
     /// run ends.
     pub(super) has_secret_cron_entry: bool,
+    /// The resources whose content before the run has been recorded.
+    pub(super) backed_up: HashSet<Resource>,
+    pub(super) secrets: KnownSecrets,
     directory: PathBuf,
     log: File,
     /// The size of this run's data.
@@ -236,6 +297,8 @@ impl UndoLogWriter {
         Ok(Some(UndoLogWriter {
             recording,
             has_secret_cron_entry,
+            backed_up: HashSet::new(),
+            secrets: KnownSecrets::default(),
             directory,
             log,
             run_bytes,
@@ -277,8 +340,22 @@ impl UndoLogWriter {
     ///
     /// # Errors
     /// Returns the reason why it was not kept.
-    pub(super) fn save(&mut self, hash: &str, content: &[u8]) -> Result<(), String> {
-        let (path, size) = (self.directory.join(hash), content.len() as u64);
+    pub(super) fn save(
+        &mut self,
+        hash: &str,
+        content: Vec<u8>,
+        encrypts: bool,
+    ) -> Result<(), String> {
+        let (path, content) = if encrypts {
+            let encrypted = self.recording.keys.encrypt(content);
+            (
+                encrypted_path(&self.directory, hash),
+                encrypted.ok_or("the previous content could not be encrypted")?,
+            )
+        } else {
+            (self.directory.join(hash), content)
+        };
+        let size = content.len() as u64;
         if fs::metadata(&path).is_ok_and(|saved| saved.len() == size) {
             return Ok(());
         }
@@ -290,7 +367,7 @@ impl UndoLogWriter {
         self.evict_to_fit(size)?;
         let file =
             OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
-        if let Err(error) = file.and_then(|mut file| file.write_all(content)) {
+        if let Err(error) = file.and_then(|mut file| file.write_all(&content)) {
             // If the removal fails, `read_content` rejects the partial copy by its digest.
             let _ = fs::remove_file(&path);
             return Err(cannot_write(&self.directory, &error));

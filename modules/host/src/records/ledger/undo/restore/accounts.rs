@@ -105,7 +105,9 @@ impl Restorer<'_> {
         };
         self.host.accounts().converge_user(name, &desired)?;
         if hash.is_err() {
-            return Err("the previous password was not kept (see `undo_secrets`)".into());
+            return Err(
+                "restoring its password needs the run's vault password or `undo_secrets`".into()
+            );
         }
         require_fully_restored(&target)
     }

@@ -61,7 +61,7 @@ impl<'a> Restorer<'a> {
 
     /// Returns true if all parents of a path are directories. If one has become a link, the path
     /// leads to something that the run did not change.
-    fn has_real_parent(&mut self, path: &Path) -> Result<bool, ModuleError> {
+    pub(super) fn has_real_parent(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let Some(parent) = path.parent() else { return Ok(true) };
         let (files, mut links) = (self.host.files(), Vec::new());
         files.resolve_recording_links(parent, true, &mut links)?;
@@ -72,7 +72,7 @@ impl<'a> Restorer<'a> {
 
     /// Returns a path's current state and the state to restore. The path counts as missing if a
     /// parent is no longer a real directory.
-    fn current_and_target_of_path(
+    pub(super) fn current_and_target_of_path(
         &mut self,
         path: &Path,
         resource: &Resource,
@@ -102,20 +102,20 @@ impl<'a> Restorer<'a> {
             return Ok(self.host.files().converge(path, &absent).map(drop)?);
         }
         match self.current_and_target_of_path(path, resource, history)? {
-            (Some(current), RestoreTarget { state: None, .. }) => {
-                self.require_restorable_private_key(resource)?;
-                self.remove(path, &current)
-            }
+            (Some(current), RestoreTarget { state: None, .. }) => self.remove(path, &current),
             _ => Ok(()),
         }
     }
 
     /// Fails for `KEY.pub` if `KEY` stays as the run has left it, since the two must match.
-    fn require_restorable_private_key(&self, resource: &Resource) -> RestoreResult {
+    pub(super) fn require_restorable_private_key(&self, resource: &Resource) -> RestoreResult {
         let Some(key) = resource.id.name.strip_suffix(".pub") else { return Ok(()) };
         let key = Resource::new(Kind::File, key);
         let is_unsaved = |path_history: &ResourceHistory| {
-            path_history.unsaved_reason.is_some() && path_history.original_state().is_some()
+            path_history.original_state().is_some_and(|state| {
+                state.contains_key(CONTENT_FIELD)
+                    && self.saved_content(&state, path_history).is_err()
+            })
         };
         if self.history.resources.get(&key).is_some_and(is_unsaved)
             || self.history.irreversible.iter().any(|(label, _)| *label == key.label())
@@ -169,7 +169,6 @@ impl<'a> Restorer<'a> {
         if current.is_none() && self.history.is_in_new_directory(&resource.id.name) {
             return Ok(());
         }
-        self.require_restorable_private_key(resource)?;
         if !self.has_real_parent(path)? {
             return Err("its parent directory is missing or has become a symlink".into());
         }
@@ -218,7 +217,9 @@ impl<'a> Restorer<'a> {
             in_place: Some(true),
             ..DesiredPath::default()
         };
-        if matches!(desired.mode, Some(Mode::Bits(mode)) if !is_owner_only(mode))
+        if self.is_encrypted(wanted) && !history.is_secret {
+            self.host.set_text_source(TextSource::PrivateFile, history.hides_diff);
+        } else if matches!(desired.mode, Some(Mode::Bits(mode)) if !is_owner_only(mode))
             && !self.host.is_private_path(path)
         {
             // The restored text was not private, even if the current text is.

@@ -1,0 +1,88 @@
+//! What an undo leaves alone, because reverting it would lose data or break something.
+
+use super::{APPLY, UNDO, conf_contents, conf_task, project, write_playbook};
+use crate::support::project::Project;
+
+const SMALL_STORE: [(&str, &str); 1] = [("ENGINE_UNDO_MEGABYTES", "1")];
+
+/// Undoes the last apply, and returns the list of what stays.
+fn partial_undo(project: &Project) -> String {
+    let output = project.run(2, UNDO).replace(project.path("").to_str().unwrap(), "");
+    output.split_once("Cannot be undone:\n").unwrap().1.to_owned()
+}
+
+#[test]
+fn moved_data_survives_undo_and_destroy() {
+    let project = project();
+    project.write("a/old/data", "x".repeat(2 << 20));
+    project.write("b/old/data", "small");
+    let copy = "{copy: {src: '{{ root }}/old/', dest: '{{ root }}/new/', remote_src: true}}";
+    write_playbook(&project, "", &[copy, "{file: {path: '{{ root }}/old', state: absent}}"]);
+    project.run_with(0, APPLY, &SMALL_STORE);
+    insta::assert_snapshot!(partial_undo(&project));
+    assert!(project.path("b/old/data").exists() && !project.path("b/new").exists());
+    assert!(project.run(0, "destroy -i hosts --yes").contains("last copy"));
+    assert!(project.path("a/new/data").exists());
+}
+
+#[test]
+fn a_backup_stays_if_its_original_has_changed() {
+    let project = project();
+    let backup = "{copy: {src: '{{ root }}/conf', dest: '{{ root }}/saved', remote_src: true}}";
+    write_playbook(&project, "", &[backup, "{shell: 'echo broken >a/conf; false'}"]);
+    project.run(3, &format!("{APPLY} --undo-on-failure"));
+    assert_eq!(project.lines("a/saved"), ["by hand"]);
+    assert!(!project.path("b/saved").exists());
+}
+
+#[test]
+fn a_link_keeps_its_release_if_the_previous_one_is_gone() {
+    let project = project();
+    project.write("a/1/program", "x".repeat(2 << 20));
+    std::os::unix::fs::symlink("1", project.path("a/current")).unwrap();
+    let tasks = [
+        "{file: {path: '{{ root }}/2', state: directory}}",
+        "{copy: {dest: '{{ root }}/2/program', content: two}}",
+        "{file: {path: '{{ root }}/current', src: '2', state: link}}",
+        "{file: {path: '{{ root }}/1', state: absent}}",
+    ];
+    write_playbook(&project, "", &tasks);
+    project.run_with(0, APPLY, &SMALL_STORE);
+    insta::assert_snapshot!(partial_undo(&project));
+    assert_eq!(project.lines("a/current/program"), ["two"]);
+}
+
+#[test]
+fn the_files_of_a_service_stay_together_and_an_unattended_undo_stops() {
+    let project = project();
+    project.write("a/password", "old");
+    let tasks = [
+        &conf_task("new"),
+        "{copy: {dest: '{{ root }}/user', content: new}, notify: Reload}",
+        "{copy: {dest: '{{ root }}/password', content: hunter2}, notify: Reload, no_log: true}",
+        "{fail: }",
+    ];
+    write_playbook(&project, "handlers: [{name: Reload, debug: }]", &tasks);
+    let output = project.run(3, &format!("{APPLY} --undo-on-failure"));
+    assert!(output.contains("the result would be partial"), "{output}");
+    assert_eq!(conf_contents(&project), ["new", "by hand"]);
+    insta::assert_snapshot!(partial_undo(&project));
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+    assert!(project.path("a/user").exists() && !project.path("b/user").exists());
+}
+
+#[test]
+fn what_another_project_declares_stays() {
+    let project = project();
+    let tasks = [
+        "{copy: {dest: '{{ root }}/shared', content: x}}",
+        "{lineinfile: {path: '{{ root }}/conf', line: '!'}}",
+    ];
+    write_playbook(&project, "", &tasks);
+    project.run(0, APPLY);
+    std::fs::copy(project.path("site.yaml"), project.path("other.yaml")).unwrap();
+    project.run(0, &format!("{APPLY} other.yaml --project other --limit a"));
+    insta::assert_snapshot!(partial_undo(&project));
+    assert_eq!(conf_contents(&project), ["by hand!", "by hand"]);
+    assert!(project.path("a/shared").exists() && !project.path("b/shared").exists());
+}

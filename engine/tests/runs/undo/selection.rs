@@ -1,0 +1,83 @@
+//! Which runs an undo reverts.
+
+use super::{APPLY, HOSTS, UNDO, apply_conf, conf_contents, conf_task, project, write_playbook};
+
+#[test]
+fn failed_attempts_are_undone_back_to_the_last_success() {
+    for (later_applies, expected) in
+        [(&[][..], "good"), (&["fixed"], "good"), (&["worse", "next"], "worse")]
+    {
+        let project = project();
+        apply_conf(&project, "good", &[]);
+        for content in ["bad", "worse", "worse"] {
+            write_playbook(&project, "", &[&conf_task(content), "{fail: }"]);
+            project.run_with(3, APPLY, &[("ENGINE_UNDO_RUNS", "2")]);
+        }
+        later_applies.iter().for_each(|content| apply_conf(&project, content, &[]));
+        let output = project.run(0, UNDO);
+        assert_eq!(conf_contents(&project), [expected, expected], "{output}");
+        assert_eq!(output.contains("Failed or interrupted"), expected == "good", "{output}");
+        assert!(project.run(0, UNDO).contains("Nothing to undo"));
+    }
+}
+
+#[test]
+fn a_failure_before_the_first_change_leaves_nothing_to_undo() {
+    let project = project();
+    apply_conf(&project, "good", &[]);
+    write_playbook(&project, "", &[&conf_task("{{ undefined_name }}")]);
+    project.run(3, APPLY);
+    assert!(project.run(0, UNDO).contains("Nothing to undo"));
+    assert_eq!(conf_contents(&project), ["good", "good"]);
+}
+
+#[test]
+fn a_host_that_always_fails_does_not_take_the_others_further_back() {
+    let project = project();
+    for content in ["one", "two"] {
+        write_playbook(
+            &project,
+            "",
+            &["{ping: }", "{fail: , when: inventory_hostname == 'b'}", &conf_task(content)],
+        );
+        project.run(3, APPLY);
+    }
+    project.run(0, UNDO);
+    assert_eq!(conf_contents(&project), ["one", "by hand"]);
+}
+
+#[test]
+fn a_canary_is_mentioned() {
+    let project = project();
+    write_playbook(&project, "", &[&conf_task("new")]);
+    project.run(0, &format!("{APPLY} --limit a"));
+    project.run(0, APPLY);
+    assert!(project.run(0, UNDO).contains("a: the changes of the earlier run"));
+    assert_eq!(conf_contents(&project), ["new", "by hand"]);
+}
+
+#[test]
+fn undo_data_follows_a_renamed_host_and_project() {
+    let project = project();
+    apply_conf(&project, "new", &[("ENGINE_PROJECT", "shop")]);
+    project.run(0, "project rename shop store -i hosts");
+    project.write("hosts", HOSTS.replace("\nb\n", "\nb.example.org\n"));
+    project.run(0, &format!("{UNDO} --project store"));
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+    let first = &super::run_ids(&project)[0];
+    project.run(0, &format!("{UNDO} --project store --to {first}"));
+    assert_eq!(conf_contents(&project), ["new", "new"]);
+}
+
+#[test]
+fn a_later_run_of_an_imported_playbook_is_not_skipped() {
+    let project = project();
+    project.write("all.yaml", "- import_playbook: site.yaml");
+    write_playbook(&project, "", &[&conf_task("one")]);
+    project.run(0, &format!("{APPLY} all.yaml"));
+    apply_conf(&project, "two", &[]);
+    assert!(project.run(1, &format!("{UNDO} all.yaml")).contains("site.yaml"));
+    project.run(0, UNDO);
+    project.run(0, &format!("{UNDO} all.yaml"));
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+}

@@ -1,0 +1,239 @@
+//! Decides, before an undo changes anything on a machine, which resources it must leave as they are.
+//!
+//! Each user's agent assesses its own resources. The controller combines the assessments, because a
+//! certificate and its key, or a file and its copy, may have been written by different users.
+
+use super::history::Group;
+use super::resource::Resource;
+use crate::records::ledger::removal_check::LAST_COPY_REASON;
+use serde::{Deserialize, Serialize};
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+
+/// What reverting one user's changes would do.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Assessment {
+    pub(super) items: Vec<(Resource, Item)>,
+    /// True if a log is missing or damaged.
+    pub(super) has_missing_data: bool,
+}
+
+/// What reverting one resource would do.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Item {
+    /// Why it must not be reverted, whatever happens to the others.
+    pub(super) objection: Option<String>,
+    /// True if it is not in a state that this user's runs produced.
+    pub(super) is_changed_since: bool,
+    /// True if only some of its changes can be reverted.
+    pub(super) is_partial: bool,
+    /// True if it is already in its previous state.
+    pub(super) is_reverted: bool,
+    pub(super) is_removal: bool,
+    /// True if the runs have changed its content, or created or removed it.
+    pub(super) reverts_content: bool,
+    pub(super) groups: Vec<Group>,
+    /// It is reverted only if these are.
+    pub(super) needs: Vec<Resource>,
+    /// The previous content, if that cannot be restored.
+    pub(super) lost: Option<LostContent>,
+    /// The current content, if reverting discards it.
+    pub(super) discarded: Option<DiscardedContent>,
+    /// For a link: its current target.
+    pub(super) target: Option<Resource>,
+    /// For a link: the target to restore, if that existed before the runs.
+    pub(super) previous_target: Option<Resource>,
+    pub(super) is_previous_target_missing: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct LostContent {
+    /// `None` for a tree that was too large to record.
+    pub(super) fingerprint: Option<String>,
+    /// True if the path was removed, so that its content may have been moved.
+    pub(super) was_removed: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct DiscardedContent {
+    pub(super) fingerprint: String,
+    /// True if an apply can write it again.
+    pub(super) is_reproducible: bool,
+    /// The files that it was copied from, each with true if the copy must stay unless the undo
+    /// restores that file.
+    pub(super) sources: Vec<(Resource, bool)>,
+}
+
+/// The resources that an undo leaves as they are, each with the reason.
+#[derive(Debug, Default)]
+pub struct Holds {
+    pub(super) held: Vec<(Resource, String)>,
+    is_partial: bool,
+}
+
+impl Holds {
+    /// Combines the assessments of all users on one machine.
+    pub fn decide(assessments: &[Assessment]) -> Holds {
+        let items: Vec<_> = assessments.iter().flat_map(|assessment| &assessment.items).collect();
+        let is_partial = assessments.iter().any(|assessment| assessment.has_missing_data)
+            || items.iter().any(|(_, item)| item.is_partial);
+        Holds { held: Graph::new(&items).propagate(), is_partial }
+    }
+
+    /// Returns true if a recorded resource does not return to its previous state.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial || !self.held.is_empty()
+    }
+
+    /// Returns the label of each held resource, and the reason.
+    pub fn reasons(&self) -> impl Iterator<Item = (String, String)> {
+        self.held.iter().map(|(resource, reason)| (resource.label(), reason.clone()))
+    }
+}
+
+/// How holding one resource affects the others.
+#[derive(Default)]
+struct Graph<'a> {
+    /// The resources that are held for a reason of their own.
+    roots: Vec<(&'a Resource, String)>,
+    /// The resources to hold with a resource, each with the start of the reason.
+    dependents: HashMap<&'a Resource, Vec<(&'a Resource, &'static str)>>,
+    groups: HashMap<&'a Resource, Vec<&'a Group>>,
+    members: HashMap<&'a Group, Vec<&'a Resource>>,
+}
+
+/// The previous contents that cannot be restored.
+#[derive(Default)]
+struct Losses<'a> {
+    by_fingerprint: HashMap<&'a str, &'a Resource>,
+    /// The lost paths and the directories above them.
+    incomplete_paths: HashSet<PathBuf>,
+    /// The removed trees that were not recorded.
+    trees: HashMap<PathBuf, &'a Resource>,
+    first_removed: Option<&'a Resource>,
+}
+
+impl<'a> Losses<'a> {
+    fn new(items: &[&'a (Resource, Item)]) -> Losses<'a> {
+        let mut losses = Losses::default();
+        for &(resource, item) in items {
+            let Some((lost, path)) = item.lost.as_ref().zip(resource.id.path()) else { continue };
+            if lost.was_removed {
+                losses.first_removed.get_or_insert(resource);
+                losses.incomplete_paths.extend(path.ancestors().map(Path::to_owned));
+            }
+            match &lost.fingerprint {
+                Some(fingerprint) => losses.by_fingerprint.insert(fingerprint, resource),
+                None => losses.trees.insert(path, resource),
+            };
+        }
+        losses
+    }
+
+    fn is_in_lost_tree(&self, resource: &Resource) -> bool {
+        let path = resource.id.path().unwrap_or_default();
+        path.ancestors().any(|directory| self.trees.contains_key(directory))
+    }
+}
+
+impl<'a> Graph<'a> {
+    fn new(items: &[&'a (Resource, Item)]) -> Graph<'a> {
+        let select = |is_selected: fn(&Item) -> bool| -> HashSet<&'a Resource> {
+            items.iter().filter(|pair| is_selected(&pair.1)).map(|pair| &pair.0).collect()
+        };
+        // If two users have changed a resource, only the later one finds the state that it left.
+        let as_left = select(|item| !item.is_changed_since && !item.is_reverted);
+        let restored = select(|item| item.reverts_content);
+        let links: HashMap<PathBuf, &Resource> = items
+            .iter()
+            .filter_map(|pair| Some((pair.1.target.as_ref()?.id.path()?, &pair.0)))
+            .collect();
+        let (mut graph, losses) = (Graph::default(), Losses::new(items));
+        for &(resource, item) in items.iter().filter(|pair| !pair.1.is_reverted) {
+            if !(item.is_changed_since && as_left.contains(resource)) {
+                graph.roots.extend(item.objection.clone().map(|reason| (resource, reason)));
+            }
+            for group in &item.groups {
+                graph.groups.entry(resource).or_default().push(group);
+                graph.members.entry(group).or_default().push(resource);
+            }
+            for needed in item.needs.iter().chain(&item.previous_target) {
+                graph.hold_with(needed, resource, "it stays with");
+            }
+            if let Some(target) = &item.previous_target
+                && (item.is_previous_target_missing && !restored.contains(target)
+                    || target.id.path().is_some_and(|path| losses.incomplete_paths.contains(&path)))
+            {
+                let reason = format!("its previous target {} cannot be restored", target.label());
+                graph.roots.push((resource, reason));
+            }
+            if let Some(path) = resource.id.path().filter(|_| item.is_removal) {
+                for link in path.ancestors().filter_map(|target| links.get(target)) {
+                    graph.hold_with(link, resource, "it is in use through the link");
+                }
+            }
+            graph.protect_last_copy(resource, item, &restored, &losses);
+        }
+        graph
+    }
+
+    fn hold_with(&mut self, cause: &'a Resource, resource: &'a Resource, reason: &'static str) {
+        self.dependents.entry(cause).or_default().push((resource, reason));
+    }
+
+    /// Holds a file if its content might exist nowhere else after the undo.
+    fn protect_last_copy(
+        &mut self,
+        resource: &'a Resource,
+        item: &'a Item,
+        restored: &HashSet<&Resource>,
+        losses: &Losses<'a>,
+    ) {
+        let Some(content) = &item.discarded else { return };
+        let mut original = losses.by_fingerprint.get(content.fingerprint.as_str()).copied();
+        for (source, is_needed) in &content.sources {
+            if restored.contains(source) {
+                self.hold_with(source, resource, LAST_COPY_REASON);
+            } else if *is_needed || losses.is_in_lost_tree(source) {
+                original = Some(source);
+            }
+        }
+        // An archive, for example, does not reveal which files it contains.
+        if item.is_removal && !content.is_reproducible && content.sources.is_empty() {
+            original = original.or(losses.first_removed);
+        }
+        if let Some(original) = original {
+            self.roots.push((resource, format!("{LAST_COPY_REASON} {}", original.label())));
+        }
+    }
+
+    /// Returns the roots and everything that is held with them.
+    fn propagate(mut self) -> Vec<(Resource, String)> {
+        let mut pending = std::collections::VecDeque::from(self.roots);
+        let (mut held, mut seen) = (Vec::new(), HashSet::new());
+        while let Some((resource, reason)) = pending.pop_front() {
+            if !seen.insert(resource) {
+                continue;
+            }
+            held.push((resource.clone(), reason));
+            let label = resource.label();
+            for (dependent, reason) in self.dependents.remove(resource).unwrap_or_default() {
+                pending.push_back((dependent, format!("{reason} {label}")));
+            }
+            for group in self.groups.remove(resource).unwrap_or_default() {
+                let reason = match group {
+                    Group::Handler(name) => format!("it stays with {label}: both notify `{name}`"),
+                    Group::Restart(service) => {
+                        format!("it stays with {label}: both may be read by {service}")
+                    }
+                    Group::KeyPair(_) => {
+                        format!("it stays with {label}: certificates and keys must match")
+                    }
+                };
+                let members = self.members.remove(group).unwrap_or_default();
+                pending.extend(members.into_iter().map(|member| (member, reason.clone())));
+            }
+        }
+        held
+    }
+}

@@ -1,0 +1,339 @@
+//! Finds out what reverting each resource would do, without changing anything.
+
+use super::other_owners::OtherOwners;
+use super::{Obstacle, Restorer};
+use crate::records::ledger::model::{Ledger, to_path};
+use crate::records::ledger::removal_check::{needed_by, package_that_needs};
+use crate::records::ledger::storage;
+use crate::records::ledger::tracker::size_and_mtime;
+use crate::records::ledger::undo::history::{Group, ResourceHistory};
+use crate::records::ledger::undo::holds::{Assessment, DiscardedContent, Item, LostContent};
+use crate::records::ledger::undo::model::{CONTENT_FIELD, CopySource, Fields, State, field};
+use crate::records::ledger::undo::observe::{MAX_FILE_BYTES, ObserveOptions, observe};
+use crate::records::ledger::undo::resource::Resource;
+use crate::records::ledger::undo::secrecy::has_private_key;
+use crate::records::secret_files::original_of_backup;
+use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
+use protocol::outcome::ModuleError;
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+
+const CERTIFICATE_MARKER: &str = "-----BEGIN CERTIFICATE-----";
+const MAX_KEY_FILE_BYTES: u64 = 1 << 20;
+
+/// The state of assessing one user's changes.
+struct Assessor<'a, 'r> {
+    restorer: &'r mut Restorer<'a>,
+    other_owners: OtherOwners<'r>,
+    /// The handlers that each path's task notifies, for logs that do not name them.
+    handlers: HashMap<ResourceId, HashSet<&'r str>>,
+    /// The packages that the runs have installed and the undo keeps.
+    kept_packages: HashSet<&'a str>,
+    /// The accounts to restore, by their ID field and its value.
+    accounts: HashMap<(&'static str, String), &'a Resource>,
+    /// The users to remove, by their home directories.
+    new_homes: HashMap<PathBuf, &'a Resource>,
+    mount_points: Vec<&'a str>,
+    /// The size of the contents that the undo can still back up.
+    backup_bytes: u64,
+}
+
+impl Restorer<'_> {
+    pub(super) fn assess(&mut self) -> Result<Assessment, ModuleError> {
+        let (history, request) = (self.history, self.request);
+        let ledger = storage::read().map_err(ModuleError::failed)?;
+        let new_packages = history
+            .resources
+            .iter()
+            .filter(|(_, changes)| changes.original_state().is_none())
+            .filter_map(|(resource, _)| resource.name_of(Kind::Package))
+            .map(crate::packages::without_architecture);
+        let mut assessor = Assessor {
+            restorer: self,
+            other_owners: OtherOwners::new(&ledger, request),
+            handlers: notified_handlers(&ledger),
+            kept_packages: new_packages.filter(|_| !request.context.removes_packages).collect(),
+            accounts: HashMap::new(),
+            new_homes: HashMap::new(),
+            mount_points: history
+                .resources
+                .keys()
+                .filter_map(|id| id.name_of(Kind::Mount))
+                .collect(),
+            backup_bytes: request.context.backup_bytes,
+        };
+        let mut resources: Vec<_> = history.resources.iter().collect();
+        // Paths depend on accounts.
+        resources.sort_by_key(|(resource, _)| resource.kind() == Some(Kind::File));
+        let mut items = Vec::new();
+        for (resource, changes) in resources {
+            let mut item = Item::default();
+            let result = match resource.kind() {
+                Some(Kind::File) => assessor.assess_path(resource, changes, &mut item),
+                _ => assessor.assess_other(resource, changes, &mut item),
+            };
+            match result {
+                Ok(()) => {}
+                Err(Obstacle::Reason(reason)) => item.objection = Some(reason),
+                Err(Obstacle::Error(ModuleError::Failed(failure))) => {
+                    item.objection = Some(failure.message);
+                }
+                Err(Obstacle::Error(unknown)) => return Err(unknown),
+            }
+            items.push((resource.clone(), item));
+        }
+        for unrecorded in &history.unrecorded_paths {
+            let resource = Resource::new(Kind::File, unrecorded.label.clone());
+            let was_removed = !to_path(&unrecorded.label).is_dir();
+            let item = Item {
+                objection: Some(unrecorded.reason.clone()),
+                groups: unrecorded.handlers.iter().cloned().map(Group::Handler).collect(),
+                lost: Some(LostContent { fingerprint: None, was_removed }),
+                ..Item::default()
+            };
+            items.push((resource, item));
+        }
+        Ok(Assessment { items, has_missing_data: history.is_damaged })
+    }
+}
+
+fn notified_handlers(ledger: &Ledger) -> HashMap<ResourceId, HashSet<&str>> {
+    let mut handlers: HashMap<ResourceId, HashSet<&str>> = HashMap::new();
+    let tasks = ledger.deployments.iter().flat_map(|deployment| &deployment.tasks);
+    for task in tasks.filter(|task| !task.handlers.is_empty()) {
+        for claim in &task.claims {
+            let names = task.handlers.iter().map(|(_, name)| name.as_str());
+            handlers.entry(claim.id.whole().into_owned()).or_default().extend(names);
+        }
+    }
+    handlers
+}
+
+/// Returns what identifies a file's content: its digest, or the size of a file that has none.
+fn fingerprint(state: &Fields) -> Option<String> {
+    state.get(CONTENT_FIELD)?.split(' ').next().map(str::to_owned)
+}
+
+fn has_kind(state: &State, kind: Kind) -> bool {
+    state.as_ref().is_some_and(|state| Kind::of(field(state, "kind")) == kind)
+}
+
+fn content_of(state: &State) -> Option<&String> {
+    state.as_ref()?.get(CONTENT_FIELD)
+}
+
+impl<'a> Assessor<'a, '_> {
+    /// Assesses anything but a path.
+    fn assess_other(
+        &mut self,
+        resource: &'a Resource,
+        changes: &ResourceHistory,
+        item: &mut Item,
+    ) -> Result<(), Obstacle> {
+        let name = &resource.id.name;
+        let kind = match resource.kind() {
+            None if changes.flags_to_restore().values().any(|value| value == "false") => {
+                return self.other_owners.check_removal(resource);
+            }
+            Some(Kind::Package)
+                if self.restorer.request.context.removes_packages
+                    && changes.original_state().is_none() =>
+            {
+                return self.other_owners.check_removal(resource);
+            }
+            None | Some(Kind::Package) => return Ok(()),
+            Some(kind) => kind,
+        };
+        let (current, target) = self.restorer.current_and_target(resource, changes)?;
+        item.is_partial = target.obstacle.is_some();
+        if current == target.state {
+            return Ok(());
+        }
+        let Some(wanted) = &target.state else {
+            let home = current.as_ref().and_then(|state| state.get("home"));
+            self.new_homes.extend(home.map(|home| (to_path(home), resource)));
+            self.other_owners.check_removal(resource)?;
+            return match package_that_needs(self.restorer.host, kind, name)? {
+                Some(package) => Err(Obstacle::Reason(needed_by(&package))),
+                None => Ok(()),
+            };
+        };
+        item.is_partial |= content_of(&current) != content_of(&target.state)
+            && self.restorer.saved_content(wanted, changes).is_err();
+        let id_field = if kind == Kind::User { "uid" } else { "gid" };
+        let is_same_id =
+            current.is_some_and(|current| current.get(id_field) == wanted.get(id_field));
+        let Some(id) = field(wanted, id_field).parse::<u32>().ok().filter(|_| !is_same_id) else {
+            return Ok(());
+        };
+        self.accounts.insert((id_field, id.to_string()), resource);
+        let host = &mut *self.restorer.host;
+        let holder = if kind == Kind::User { host.user_name(id)? } else { host.group_name(id)? };
+        match holder.filter(|holder| holder != name) {
+            Some(holder) => Err(Obstacle::Reason(format!("its ID {id} now belongs to {holder}"))),
+            None => Ok(()),
+        }
+    }
+
+    fn assess_path(
+        &mut self,
+        resource: &Resource,
+        changes: &ResourceHistory,
+        item: &mut Item,
+    ) -> Result<(), Obstacle> {
+        let (path, history) = (to_path(&resource.id.name), self.restorer.history);
+        item.groups = changes.groups.iter().cloned().collect();
+        let mut recorded: Vec<_> = self.handlers.get(&resource.id).into_iter().flatten().collect();
+        recorded.sort();
+        item.groups.extend(recorded.into_iter().map(|name| Group::Handler((*name).to_owned())));
+        let (current, target) =
+            self.restorer.current_and_target_of_path(&path, resource, changes)?;
+        let wanted = &target.state;
+        item.is_removal = wanted.is_none();
+        item.reverts_content =
+            changes.has_field(CONTENT_FIELD) || current.is_some() != wanted.is_some();
+        item.is_reverted = current == *wanted && target.obstacle.is_none()
+            || current.is_none() && history.is_in_new_directory(&resource.id.name);
+        if item.is_reverted {
+            return Ok(());
+        }
+        // No service reads a directory's attributes or a backup.
+        if has_kind(&current, Kind::Directory) || original_of_backup(&path).is_some() {
+            item.groups.clear();
+        }
+        self.add_key_pair(&path, &current, item);
+        item.target = self.link_target(&path, &current);
+        item.previous_target = self.link_target(&path, wanted).filter(|_| !changes.was_dangling);
+        let previous_target = item.previous_target.as_ref().and_then(|target| target.id.path());
+        item.is_previous_target_missing = previous_target.is_some_and(|target| !target.exists());
+        // The path may look different once the undo has changed the mount.
+        let is_on_mount = self.mount_points.iter().any(|mount_point| path.starts_with(mount_point));
+        if let Some(reason) = target.obstacle.filter(|_| !is_on_mount) {
+            item.is_changed_since = true;
+            if current == *wanted || !item.groups.is_empty() {
+                return Err(reason.into());
+            }
+            item.is_partial = true;
+        }
+        let changes_content = content_of(&current) != content_of(wanted);
+        match wanted {
+            None => self.check_path_removal(&path, resource, &current, item)?,
+            Some(wanted) => {
+                let owners = ["uid", "gid"].map(|name| (name, field(wanted, name).to_owned()));
+                let accounts = owners.iter().filter_map(|owner| self.accounts.get(owner));
+                item.needs.extend(accounts.map(|account| (*account).clone()));
+                if changes_content && wanted.contains_key(CONTENT_FIELD) {
+                    let was_removed = !has_kind(&current, Kind::File);
+                    let lost = LostContent { fingerprint: fingerprint(wanted), was_removed };
+                    let saved = self.restorer.saved_content(wanted, changes);
+                    let saved = saved.inspect_err(|_| item.lost = Some(lost))?;
+                    self.other_owners.check_overwrite(resource, content_of(&current), &saved)?;
+                }
+                if !is_on_mount && !self.restorer.has_real_parent(&path)? {
+                    let parent = Resource::of_path(path.parent().unwrap_or(&path));
+                    if !history.resources.contains_key(&parent)
+                        && parent.id.path().is_some_and(|parent| parent.exists())
+                    {
+                        return Err("its parent directory has become a symlink".into());
+                    }
+                    item.needs.push(parent);
+                }
+            }
+        }
+        self.restorer.require_restorable_private_key(resource)?;
+        match current.filter(|_| changes_content) {
+            Some(current) => self.add_discarded_content(&path, &current, changes, item),
+            None => Ok(()),
+        }
+    }
+
+    fn check_path_removal(
+        &mut self,
+        path: &Path,
+        resource: &Resource,
+        current: &State,
+        item: &mut Item,
+    ) -> Result<(), Obstacle> {
+        let Some(current) = current else { return Ok(()) };
+        let name = &resource.id.name;
+        let user = path.ancestors().find_map(|home| self.new_homes.get(home));
+        item.needs.extend(user.map(|user| (*user).clone()));
+        self.restorer.require_removable(field(current, "kind"), name)?;
+        self.other_owners.check_removal(resource)?;
+        // An older package has worked without the path.
+        if !self.kept_packages.is_empty()
+            && let Some(package) = package_that_needs(self.restorer.host, Kind::File, name)?
+            && self.kept_packages.contains(package.as_str())
+        {
+            return Err(Obstacle::Reason(needed_by(&package)));
+        }
+        Ok(())
+    }
+
+    /// Groups a certificate or private key with those of the same name or directory.
+    fn add_key_pair(&self, path: &Path, current: &State, item: &mut Item) {
+        let is_small = path.metadata().is_ok_and(|file| file.len() <= MAX_KEY_FILE_BYTES);
+        if item.is_removal || !has_kind(current, Kind::File) || !is_small {
+            return;
+        }
+        let Ok(content) = std::fs::read(path) else { return };
+        if has_private_key(&content)
+            || String::from_utf8_lossy(&content).contains(CERTIFICATE_MARKER)
+        {
+            let names =
+                [path.file_stem(), path.parent().map(Path::as_os_str)].into_iter().flatten();
+            item.groups
+                .extend(names.map(|name| Group::KeyPair(name.to_string_lossy().into_owned())));
+        }
+    }
+
+    fn link_target(&mut self, link: &Path, state: &State) -> Option<Resource> {
+        let target = link.parent()?.join(to_path(state.as_ref()?.get("target")?));
+        let files = self.restorer.host.files();
+        let resolved = files.resolve_recording_links(&target, false, &mut Vec::new());
+        Some(Resource::of_path(&resolved.unwrap_or(target)))
+    }
+
+    /// Describes the content that removing or overwriting a file discards.
+    fn add_discarded_content(
+        &mut self,
+        path: &Path,
+        current: &Fields,
+        changes: &ResourceHistory,
+        item: &mut Item,
+    ) -> Result<(), Obstacle> {
+        let size = path.symlink_metadata().map_or(0, |file| file.len());
+        let Some(fingerprint) = fingerprint(current).filter(|_| size > 0) else { return Ok(()) };
+        let fits = size <= MAX_FILE_BYTES.min(self.backup_bytes);
+        self.backup_bytes -= if fits { size } else { 0 };
+        let backed_up = original_of_backup(path)
+            .map(|original| CopySource { path: Resource::of_path(&original), stamp: None });
+        let is_deployed = item.groups.iter().any(|group| matches!(group, Group::Handler(_)));
+        let mut sources = Vec::new();
+        for source in changes.origin.sources.iter().chain(&backed_up) {
+            // A program that was installed from a build directory is not a backup of that directory.
+            let exists = to_path(&source.path.id.name).exists();
+            let may_be_backup = !is_deployed && (item.is_removal || exists);
+            let is_precious = may_be_backup || !fits || changes.is_secret;
+            sources.push((source.path.clone(), is_precious && !self.is_intact(source, current)));
+        }
+        let is_declared = changes.origin.is_declared;
+        if sources.is_empty() && !is_declared && !fits && (item.is_removal || size > MAX_FILE_BYTES)
+        {
+            return Err("it may be the only copy, and is too large to back up".into());
+        }
+        item.discarded =
+            Some(DiscardedContent { fingerprint, is_reproducible: is_declared && fits, sources });
+        Ok(())
+    }
+
+    /// Returns true if a copy holds nothing that its source has lost since before the runs.
+    fn is_intact(&mut self, source: &CopySource, copy: &Fields) -> bool {
+        let name = &source.path.id.name;
+        self.restorer.history.is_scratch_path(name)
+            || source.stamp.is_some() && source.stamp == size_and_mtime(&to_path(name))
+            || observe(self.restorer.host, &source.path, ObserveOptions::CONTENT)
+                .is_ok_and(|found| content_of(&found.state) == copy.get(CONTENT_FIELD))
+    }
+}
