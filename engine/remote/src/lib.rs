@@ -39,7 +39,6 @@ pub use timings::{ConnectPhase, Timing};
 
 #[doc(hidden)]
 pub use crate::compat::*;
-
 use ::host::RollbackState;
 use agent::approvals::Approver;
 use agent::later_packages::LaterPackages;
@@ -450,11 +449,7 @@ impl Remotes {
     /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
     /// Agents report them after locking the host, so they are unavailable in a plan.
     pub async fn take_task_owners(&self, host: &str) -> Option<Vec<ledger::TaskOwner>> {
-        let mut names = Vec::new();
-        for agent in self.live_agents(host) {
-            names.extend(agent.take_task_owners().await?);
-        }
-        Some(names)
+        unstable::take_task_owners(self, host).await.map(|owners| owners.names)
     }
     /// Renames a project in a user's ledger on a host, or removes it if `new_name` is `None`.
     /// Returns how many tasks it had.

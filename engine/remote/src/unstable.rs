@@ -1,6 +1,7 @@
 //! Sends requests to agents. This is not part of the public API.
 
 use crate::Remotes;
+pub use crate::agent::undeclared::TaskOwners;
 pub use crate::host::{SentRequest, removes_user};
 use language::diagnostic::Result;
 use protocol::wire::{Completion, Request, ToAgent};
@@ -61,4 +62,15 @@ pub async fn record_uncertain_task(
 ) -> Result<()> {
     let message = ToAgent::PlanConditionalTask { request, description };
     remotes.host(connection).send_to_overlay_holder(&remotes.shared, user, message).await
+}
+
+/// Like [`Remotes::take_task_owners`], with their inventories.
+pub async fn take_task_owners(remotes: &Remotes, host: &str) -> Option<TaskOwners> {
+    let mut all = TaskOwners::default();
+    for agent in remotes.live_agents(host) {
+        let owners = agent.take_task_owners().await?;
+        all.names.extend(owners.names);
+        all.inventories.extend(owners.inventories);
+    }
+    Some(all)
 }

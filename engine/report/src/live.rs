@@ -265,7 +265,8 @@ impl ProgressDisplay {
         let is_partly_applied = failed && result.changes.iter().any(Change::is_persistent);
         let lists_changes = {
             let state = lock(&self.state);
-            state.is_pruning || state.lists_changes
+            // A removal within a play has no task in the playbook.
+            state.is_pruning || state.lists_changes || task.path.starts_with("undeclared/")
         };
         if self.verbosity > 0 || self.quiet || is_partly_applied || lists_changes {
             self.append_details(&mut line, result);

@@ -7,7 +7,7 @@
 mod action;
 mod context;
 mod explain;
-mod maintenance;
+pub(crate) mod maintenance;
 mod module;
 mod outcome;
 mod play;
@@ -68,6 +68,10 @@ impl Run {
         let graphs = self.build_graphs(paths);
         self.report_file_warnings();
         graphs?;
+        if self.options.project.is_some() {
+            self.note_playbooks(paths);
+        }
+        self.enable_pruning_in_plays();
         // Under an Ansible command name, the output must match Ansible's.
         if !self.options.uses_ansible_behaviour {
             self.compiler.unknown_tag_warnings().into_iter().for_each(|warning| self.warn(warning));
@@ -88,6 +92,7 @@ impl Run {
         let mut entered_dirs = IndexSet::new();
         for path in paths {
             for occurrence in self.load_plays(path, &[], 0)? {
+                self.records.source.begin_play(number);
                 number += 1;
                 let occurrence = PlayOccurrence { number, ..occurrence };
                 let dir =
@@ -113,6 +118,14 @@ impl Run {
         }
         self.warn_about_unmatched_targets();
         Ok(())
+    }
+
+    /// Identifies the playbooks whose records this run uses. A playbook that cannot be read has no
+    /// plays here: the commands that need its plays report that.
+    #[doc(hidden)]
+    pub fn note_playbooks(&self, paths: &[PathBuf]) {
+        let plays = paths.iter().flat_map(|path| self.load_plays(path, &[], 0)).flatten().collect();
+        self.records.source.set_playbooks(self.options.project.as_deref(), paths, plays);
     }
 
     /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it

@@ -1,5 +1,7 @@
 //! Items that the command line needs. They are not part of the public API.
 
+pub use crate::apply::maintenance::projects::Adoptable;
+pub use crate::apply::maintenance::work_left::{WorkKind, WorkLeft};
 pub use crate::apply::run::mode::Mode;
 pub use crate::apply::run::options::RunOptions;
 pub use crate::apply::run::{RunParts, new_run, options_of};

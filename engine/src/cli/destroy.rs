@@ -9,7 +9,7 @@ use super::rules::{EXIT_REJECTED, InventoryRules, unconfirmed_change_violation};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::setup::session::{DEFAULT_LOCK_TIMEOUT_SECONDS, Session, runtime};
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, EXIT_PENDING};
 use plan::event::Observers;
 use plan::fingerprint::Fingerprinter;
 use plan::unreported::Unreported;
@@ -118,12 +118,19 @@ impl Destroy {
         };
         print(&machines::render(&machine_plans, Paint::stdout()));
 
+        let final_code = |code| {
+            if code == EXIT_DONE && scope.is_incomplete() && !self.check {
+                EXIT_PENDING
+            } else {
+                code
+            }
+        };
         let changes_hosts = plan.totals().has_work();
         if !changes_hosts && machine_plans.is_empty() {
             if exit_code == EXIT_DONE {
                 print("Nothing to destroy.\n");
             }
-            return Ok(exit_code);
+            return Ok(final_code(exit_code));
         }
         if self.check {
             return Ok(exit_code);
@@ -152,7 +159,7 @@ impl Destroy {
             return Ok(exit_code);
         }
         Ok(match machines::apply(&machine_plans)? {
-            EXIT_DONE => exit_code,
+            EXIT_DONE => final_code(exit_code),
             code => code,
         })
     }

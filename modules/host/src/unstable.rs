@@ -6,9 +6,15 @@ pub use crate::files::system::umask;
 pub use crate::firewall::access::PortAccess;
 pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
+pub use crate::records::ledger::adoption::Adoption;
+pub use crate::records::ledger::drift::DriftScope;
+pub use crate::records::ledger::generations::{Generation, RunOutcome};
 pub use crate::records::ledger::journal::encryption::RecordKeys;
 pub use crate::records::ledger::queries::{covers_orphan, ledger_query};
 pub use crate::records::ledger::run_log::handle_ledger_request;
+pub use crate::records::ledger::source::{InventoryId, RunScope, Stage, TaskSource};
+pub use crate::records::ledger::storage::task_owners;
+pub use crate::records::ledger::summary::{DeploymentSummary, PartSummary};
 pub use crate::records::ledger::tracker::tracked_task;
 pub use crate::records::ledger::undo::capture::{
     begin_undo_recording, end_undo_recording, record_notifications,

@@ -239,7 +239,14 @@ pub enum FromAgent {
     /// The response to `RenameProject`: the number of the project's tasks on this host, or an
     /// error.
     ProjectRenamed(Result<usize, String>),
-    /// The response to `FindUndeclared` and `FindTaskOwners`.
+    /// The response to `FindTaskOwners`.
+    TaskOwners {
+        /// The user, and the project and host names.
+        names: UndeclaredResources,
+        /// The sources of each inventory that they have tasks from.
+        inventories: Vec<(crate::ledger::TaskOwner, Vec<String>)>,
+    },
+    /// The response to `FindUndeclared`.
     Undeclared(UndeclaredResources),
     /// The response to `TakeOverlay`.
     Overlay(#[serde(with = "bytes")] Vec<u8>),

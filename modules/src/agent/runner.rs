@@ -238,7 +238,7 @@ pub(super) fn process_messages(
                 let _ = applied_plans::mark_fully_applied(&plan);
                 continue;
             }
-            ToAgent::FindTaskOwners => Event::send(FromAgent::Undeclared(ledger_file::names(user))),
+            ToAgent::FindTaskOwners => Event::send(host::unstable::task_owners(user)),
             ToAgent::FindUndeclared(run) => {
                 let executed_tasks = records.ledger.as_version1(&mut records.journal, &run);
                 Event::send(FromAgent::Undeclared(ledger_file::undeclared(

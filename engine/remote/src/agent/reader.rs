@@ -106,6 +106,7 @@ impl Reader {
             | FromAgent::PredictedLockout(_)
             | FromAgent::Locked(_)
             | FromAgent::Undeclared(_)
+            | FromAgent::TaskOwners { .. }
             | FromAgent::PlanUseRecorded(_)
             | FromAgent::PlanUse(_)
             | FromAgent::ProjectRenamed(_)

@@ -7,6 +7,15 @@ use protocol::ledger::{Run, TaskOwner};
 use protocol::messages::UndeclaredResources;
 use protocol::wire::{FromAgent, ToAgent};
 
+/// The owners that ledgers have tasks of.
+#[derive(Default)]
+pub struct TaskOwners {
+    /// The project and host names.
+    pub names: Vec<TaskOwner>,
+    /// The sources of each inventory that they have tasks from.
+    pub inventories: Vec<(TaskOwner, Vec<String>)>,
+}
+
 impl Agent {
     /// Returns the resources in the ledger that would be left undeclared if the run ended now.
     pub(crate) async fn find_undeclared(
@@ -31,11 +40,14 @@ impl Agent {
     }
 
     /// Takes the reply to `request_task_owners`; `None` if there is none.
-    pub(crate) async fn take_task_owners(&self) -> Option<Vec<TaskOwner>> {
+    pub(crate) async fn take_task_owners(&self) -> Option<TaskOwners> {
         let reply = lock(&self.ledger_names).take()?;
-        let FromAgent::Undeclared(undeclared_reply) = reply.receive().await.ok()? else {
+        let FromAgent::TaskOwners { names, inventories } = reply.receive().await.ok()? else {
             return None;
         };
-        Some(undeclared_reply.names.into_iter().map(|entry| entry.name).collect())
+        Some(TaskOwners {
+            names: names.names.into_iter().map(|entry| entry.name).collect(),
+            inventories,
+        })
     }
 }

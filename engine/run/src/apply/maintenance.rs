@@ -5,8 +5,11 @@ pub(crate) mod drift;
 pub(crate) mod inject_drift;
 pub(crate) mod ledgers;
 pub(crate) mod pending_handlers;
+pub(crate) mod projects;
 pub(crate) mod prune;
+mod record;
 mod undo;
+pub(crate) mod work_left;
 
 use crate::apply::outcome::disclosure::without_private_keys;
 use crate::apply::run::Run;

@@ -5,6 +5,7 @@ pub(crate) mod hosts;
 pub(crate) mod include;
 pub(crate) mod order;
 mod possible_hosts;
+pub(crate) mod prune_points;
 pub(crate) mod steps;
 
 use crate::apply::module::rules::needs_plan;
@@ -291,8 +292,9 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
         .rfind(|step| run.options.prune.is_some() && matches!(step.kind, StepKind::Flush(None)))
         .cloned();
     walk_steps(run, &batch, steps, batch.hosts()).await;
+    prune_points::prune(run, &batch, None, &batch.hosts()).await;
     batch.clear_finished_handlers(run).await;
-    lock(&run.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
+    lock(&run.pruning.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
     let mut failed = count_failed(run, &batch.instance.batch);
     if failed > 0 && batch.has_fatal_failure.load(Ordering::Relaxed) {
         // A fatal failure also counts for hosts that have already left with `meta: end_host`.

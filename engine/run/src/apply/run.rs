@@ -16,6 +16,7 @@ pub(crate) mod notifiers;
 pub(crate) mod options;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
+pub(crate) mod pruning;
 pub(crate) mod python_libraries;
 pub(crate) mod records;
 pub(crate) mod redaction;
@@ -25,11 +26,9 @@ pub(crate) mod selection;
 mod uncleared_handlers;
 
 use crate::compat::settings::{Settings, released_settings};
-use crate::graph::Step;
 use crate::graph::compile::Compiler;
 use crate::vars::Fleet;
 use access::AccessChanges;
-use batch::Batch;
 use futures::future::BoxFuture;
 use host_queue::HostQueues;
 use inventory_state::InventoryState;
@@ -47,6 +46,7 @@ use plan::event::{Event, Observer};
 use playbook::{Keywords, Play, Vars};
 use progress::{HostExit, Progress};
 use protocol::arguments::FromValue;
+use pruning::Pruning;
 use python_libraries::PythonLibraries;
 use records::RunRecords;
 use records::commit::CommitLookup;
@@ -91,8 +91,8 @@ pub struct Run {
     pub(crate) records: RunRecords,
     /// The git commit of the playbooks.
     pub commit: CommitLookup,
-    /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
-    pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
+    /// The state of `--prune`.
+    pub(crate) pruning: Pruning,
     /// The plays that have not started, in order.
     pub(crate) upcoming_plays: Mutex<VecDeque<UpcomingPlay>>,
     /// The reviewed plan and the rules that restrict what the run may change.
@@ -184,7 +184,7 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         weak_self: this.clone(),
         commit,
         upcoming_plays: Mutex::default(),
-        finished_batches: Mutex::default(),
+        pruning: Pruning::default(),
         templates: parts.compiler.templates.clone(),
         limits: ConcurrencyLimits::new(parts.options.forks),
         fleet: parts.fleet,

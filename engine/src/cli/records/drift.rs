@@ -1,9 +1,9 @@
 //! `engine drift`: reports where hosts differ from their last applied state.
 
+use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::{run_exit_code, without_repeated_failures};
-use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::session::runtime;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use plan::event::Observers;
@@ -13,6 +13,7 @@ use protocol::model::kind::Kind;
 use report::live::ProgressDisplay;
 use report::plan::text;
 use run::apply::{DriftCoverageGaps, UncheckedTask, UnknownDrift, UnknownDriftReason};
+use run::unstable::{WorkKind, WorkLeft};
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ const MAX_NAMED_TASKS: usize = 5;
 /// Tasks that cannot be checked without their playbook are listed. To check them, run
 /// `engine plan`.
 ///
-/// Exits with code 2 if any resource has drifted or a handler is pending.
+/// Exits with code 2 if any resource has drifted, a handler is pending, or a run has left work.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Drift {
     /// Host pattern, such as `web` or `web:&production`
@@ -53,10 +54,8 @@ pub(in crate::cli) struct Drift {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    #[command(flatten, next_help_heading = "Inventory and vault options")]
-    hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Connection options")]
-    connection: ConnectionOptions,
+    #[command(flatten)]
+    records: RecordOptions,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -73,28 +72,33 @@ struct JsonOutput<'a> {
     plan: Plan,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     unchecked: &'a [UncheckedTask],
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    work_left: &'a [WorkLeft],
 }
 
 impl Drift {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         let ignored = self.ignore_rules()?;
-        let session = Session::without_playbook(&self.hosts, &self.connection)?;
+        let session = self.records.open_session()?;
         let hosts = session.require_selected_hosts(&self.pattern)?;
         let (recorder, progress) = (
             Arc::new(Recorder::default()),
             Arc::new(ProgressDisplay::new(session.verbosity, true)),
         );
-        let run = session
-            .new_run(false, Arc::new(Observers(vec![recorder.clone(), progress.clone()])))?;
-        let unverified = runtime()?.block_on(async {
-            let unverified = run.check_drift(&hosts, self.project.as_deref(), &ignored).await;
+        let run = new_reading_run(
+            &session,
+            Arc::new(Observers(vec![recorder.clone(), progress.clone()])),
+        )?;
+        let (unverified, work_left) = runtime()?.block_on(async {
+            let unverified =
+                run.check_drift_and_work(&hosts, self.project.as_deref(), &ignored).await;
             run.remotes.close().await;
             unverified
         });
         let (plan, unknown_hosts) = (recorder.plan(), &unverified.unknown_hosts);
         match self.format {
             Format::Text => {
-                let drift_plan = without_partly_checked(&plan, &unverified);
+                let drift_plan = without_partly_checked(&plan, &unverified, &work_left);
                 let drift_plan = without_repeated_failures(&drift_plan).unwrap_or(drift_plan);
                 let (changes, uncoloured) = (
                     text::render_reported_changes(&drift_plan, Paint::stdout()),
@@ -106,15 +110,17 @@ impl Drift {
                     format_unchecked_tasks(&unverified.unchecked, session.verbosity > 0);
                 print(&changes);
                 print(&wrap::for_stdout(&format!(
-                    "{}{}\n{unchecked}",
+                    "{}{}\n{}{unchecked}",
                     self.format_unknown_hosts(unknown_hosts),
-                    format_summary(&plan, &unverified, has_diff_lines)
+                    format_summary(&plan, &unverified, &work_left, has_diff_lines),
+                    format_work_left(&work_left)
                 )));
             }
             Format::Json => {
                 print_json(&JsonOutput {
                     plan: only_drift(&plan),
                     unchecked: &unverified.unchecked,
+                    work_left: &work_left,
                 });
                 eprint(&self.format_unknown_hosts(unknown_hosts));
             }
@@ -128,6 +134,10 @@ impl Drift {
                     .any(|unknown_host| unknown_host.why == UnknownDriftReason::Unread) =>
             {
                 EXIT_FAILED
+            }
+            // Hosts differ in their commits during every staged rollout.
+            EXIT_DONE if work_left.iter().any(|work| work.kind != WorkKind::OlderCommit) => {
+                EXIT_PENDING
             }
             code => code,
         })
@@ -188,7 +198,11 @@ fn only_drift(plan: &Plan) -> Plan {
 
 /// Removes the hosts that show no drift but were only partly checked, because "no changes" would be
 /// misleading for them.
-fn without_partly_checked(plan: &Plan, unverified: &DriftCoverageGaps) -> Plan {
+fn without_partly_checked(
+    plan: &Plan,
+    unverified: &DriftCoverageGaps,
+    work_left: &[WorkLeft],
+) -> Plan {
     let mut plan = plan.clone();
     let unreadable_hosts = unverified
         .unknown_hosts
@@ -197,6 +211,7 @@ fn without_partly_checked(plan: &Plan, unverified: &DriftCoverageGaps) -> Plan {
         .map(|gap| gap.host.as_str());
     let mut hosts: HashSet<&str> =
         unreadable_hosts.chain(unverified.unchecked.iter().map(|gap| gap.host.as_str())).collect();
+    hosts.extend(work_left.iter().map(|work| work.host.as_str()));
     hosts.retain(|host| plan.host_results(host).all(|(_, row)| !row.is_reportable()));
     plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !hosts.contains(host.as_str())));
     plan
@@ -204,7 +219,12 @@ fn without_partly_checked(plan: &Plan, unverified: &DriftCoverageGaps) -> Plan {
 
 /// Formats the summary line: the numbers of drifted resources, pending handlers, and hosts whose
 /// drift is unknown. `has_diff_lines` adds a legend for `-` and `+`.
-fn format_summary(plan: &Plan, unverified: &DriftCoverageGaps, has_diff_lines: bool) -> String {
+fn format_summary(
+    plan: &Plan,
+    unverified: &DriftCoverageGaps,
+    work_left: &[WorkLeft],
+    has_diff_lines: bool,
+) -> String {
     let unknown = &unverified.unknown_hosts;
     let changes = |host| plan.host_results(host).flat_map(|(_, row)| &row.changes);
     let is_known = |host: &&str| {
@@ -243,7 +263,9 @@ fn format_summary(plan: &Plan, unverified: &DriftCoverageGaps, has_diff_lines: b
     let host_count = pluralize(hosts.len(), "host");
     let mut text = match (drift_counts.is_empty(), failed) {
         (true, 0) if hosts.is_empty() && !unknown.is_empty() => String::new(),
-        (true, 0) if unverified.unchecked.is_empty() => format!("Drift: none on {host_count}."),
+        (true, 0) if unverified.unchecked.is_empty() && work_left.is_empty() => {
+            format!("Drift: none on {host_count}.")
+        }
         (true, 0) => format!("Drift: no differences in what was checked on {host_count}."),
         (true, _) => {
             format!("Drift: not known, {} could not be checked.", pluralize(failed, "task"))
@@ -267,6 +289,23 @@ fn format_summary(plan: &Plan, unverified: &DriftCoverageGaps, has_diff_lines: b
         );
     }
     text
+}
+
+/// Lists what earlier runs have left to do, with the hosts that each line applies to.
+fn format_work_left(work_left: &[WorkLeft]) -> String {
+    let mut hosts_by_message: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
+    for work in work_left {
+        hosts_by_message.entry(&work.message).or_default().insert(&work.host);
+    }
+    let line = |(message, hosts): (&str, IndexSet<&str>)| {
+        format!(
+            "  {}: {}\n",
+            text::format_hosts(&Vec::from_iter(hosts)),
+            escape_single_line(message)
+        )
+    };
+    let lines: String = hosts_by_message.into_iter().map(line).collect();
+    if lines.is_empty() { lines } else { format!("Work left:\n{lines}") }
 }
 
 /// Lists the tasks that were not checked, grouped by reason. `lists_all` disables the per-reason

@@ -1,8 +1,8 @@
 //! `engine history`: shows past applies on each host.
 
+use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
-use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::session::runtime;
 use host::ledger::Commit;
 use indexmap::IndexMap;
 use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};
@@ -29,18 +29,16 @@ pub(in crate::cli) struct History {
     /// Print the output as JSON
     #[arg(long)]
     json: bool,
-    #[command(flatten, next_help_heading = "Inventory and vault options")]
-    hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Connection options")]
-    connection: ConnectionOptions,
+    #[command(flatten)]
+    records: RecordOptions,
 }
 
 impl History {
     pub(in crate::cli) fn run(&self) -> CommandResult {
-        let session = Session::without_playbook(&self.hosts, &self.connection)?;
+        let session = self.records.open_session()?;
         let hosts = session.require_selected_hosts(&self.pattern)?;
         let run =
-            session.new_run(false, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
+            new_reading_run(&session, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
         let ledgers = runtime()?.block_on(async {
             let ledgers = run.read_ledgers(&hosts).await;
             run.remotes.close().await;
@@ -74,7 +72,7 @@ impl History {
     }
 }
 
-/// Returns the runs that targeted a host, in order, excluding those that only delegated to it. A
+/// Returns the runs that targeted a host, in order. A
 /// run can appear in several users' ledgers and is returned once.
 fn runs_on_host<'a>(host: &str, user_ledgers: &'a [UserLedger]) -> Vec<(&'a Run, &'a HostRun)> {
     let all = user_ledgers.iter().flat_map(|user_ledgers| &user_ledgers.content.ledger.runs);
@@ -97,6 +95,11 @@ fn commit_of<'a>(run: &Run, ledgers: &'a [UserLedger]) -> Option<&'a Commit> {
 /// Returns true if a host's records mark this run as an undo.
 fn is_undo(run: &Run, ledgers: &[UserLedger]) -> bool {
     ledgers.iter().any(|ledger| ledger.summary.undos.contains(&run.id))
+}
+
+fn is_destroy(run: &Run, ledgers: &[UserLedger]) -> bool {
+    let mut generations = ledgers.iter().flat_map(|ledger| &ledger.summary.part.generations);
+    generations.any(|generation| generation.id == run.id && generation.is_destroy)
 }
 
 /// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds the
@@ -141,6 +144,8 @@ fn format_host_runs(
         );
         if is_undo(run, user_ledgers) {
             count_labels.push("undo".to_owned());
+        } else if is_destroy(run, user_ledgers) {
+            count_labels.push("destroy".to_owned());
         } else if !host_run.complete && host_run.failed == 0 {
             // A failure already implies that the run was incomplete.
             count_labels.push(paint.dim("partial"));
@@ -192,6 +197,7 @@ fn history_json(
                 "ok": host_run.ok, "changed": host_run.changed, "failed": host_run.failed, "complete": host_run.complete,
                 "commit": commit.map(|commit| &commit.id), "dirty": commit.and_then(|commit| commit.dirty),
                 "undo": is_undo(run, user_ledgers),
+                "destroy": is_destroy(run, user_ledgers),
             })
         });
         (host.clone(), serde_json::Value::from(runs.collect::<Vec<_>>()))

@@ -4,3 +4,6 @@ pub(super) mod drift;
 pub(super) mod handlers;
 pub(super) mod history;
 pub(super) mod project;
+
+mod adopt;
+mod options;

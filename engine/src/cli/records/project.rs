@@ -1,8 +1,8 @@
 //! `engine project`: renames or forgets a project in the hosts' ledgers.
 
+use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
-use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::session::runtime;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use report::live::ProgressDisplay;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use terminal::escape::escape_single_line;
 use terminal::output::print;
 use terminal::plural::pluralize;
 
-/// Rename or forget a project in the hosts' records.
+/// Adopt resources, or rename or forget a project, in the hosts' records.
 ///
 /// Hosts record each managed resource under the name of the project that declared it;
 /// `engine history` shows these names. These commands change only the records, not the resources.
@@ -22,6 +22,7 @@ pub(in crate::cli) struct Project {
 
 #[derive(Debug, clap::Subcommand)]
 enum ProjectCommand {
+    Adopt(super::adopt::Adopt),
     /// Move a project's records to a new name
     Rename {
         /// Project name, as shown by `engine history`
@@ -32,7 +33,7 @@ enum ProjectCommand {
         #[arg(value_name = "NEW")]
         to: String,
         #[command(flatten)]
-        host_options: HostOptions,
+        host_options: RecordOptions,
     },
     /// Delete a project's records; its resources stay on the hosts but are no longer managed
     Forget {
@@ -40,30 +41,23 @@ enum ProjectCommand {
         #[arg(value_name = "PROJECT")]
         project: String,
         #[command(flatten)]
-        host_options: HostOptions,
+        host_options: RecordOptions,
     },
-}
-
-#[derive(Debug, clap::Args)]
-struct HostOptions {
-    #[command(flatten, next_help_heading = "Inventory and vault options")]
-    hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Connection options")]
-    connection: ConnectionOptions,
 }
 
 impl Project {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         let (project, new_name, host_options) = match &self.command {
+            ProjectCommand::Adopt(adopt) => return adopt.run(),
             ProjectCommand::Rename { project, to: new_name, host_options } => {
                 (project, Some(new_name.as_str()), host_options)
             }
             ProjectCommand::Forget { project, host_options } => (project, None, host_options),
         };
-        let session = Session::without_playbook(&host_options.hosts, &host_options.connection)?;
+        let session = host_options.open_session()?;
         let hosts = session.selected_hosts("all")?;
         let run =
-            session.new_run(false, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
+            new_reading_run(&session, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
         let results = runtime()?.block_on(async {
             let results = run.rename_project(&hosts, project, new_name).await;
             run.remotes.close().await;

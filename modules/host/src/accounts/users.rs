@@ -136,7 +136,12 @@ impl Accounts<'_> {
         if is_busybox && let Some(shell) = &desired.shell {
             self.warn_if_shell_is_unlisted(shell)?;
         }
-        let Some(user) = self.user(name)? else { return self.create_user(name, desired) };
+        let user = self.user(name)?;
+        if let Some(listed) = &desired.groups {
+            let current = user.as_ref().map_or(&[][..], |user| &user.groups);
+            self.host.declare_memberships(name, listed, current, desired.append);
+        }
+        let Some(user) = user else { return self.create_user(name, desired) };
         let locked =
             if is_busybox { busybox::desired_lock(&user, desired) } else { desired.locked };
         let desired = &DesiredUser { locked, ..desired.clone() };

@@ -10,15 +10,20 @@
 //! resources, such as services and databases, so their task is planned again (`replay`), and the
 //! differences that already existed when the run ended are ignored.
 
+pub(crate) mod adoption;
 mod compare;
 mod conflicts;
-mod drift;
+pub(crate) mod drift;
 mod final_state;
+pub(crate) mod generations;
 mod ids;
 pub mod journal;
+mod membership;
 mod merge;
 mod model;
 mod mount_removal;
+mod owners;
+mod ownership;
 mod parts;
 mod policy;
 mod port_claims;
@@ -32,8 +37,11 @@ mod role;
 pub(crate) mod run_log;
 mod secret_names;
 mod skipped;
+pub(crate) mod source;
 pub(crate) mod storage;
+pub(crate) mod summary;
 pub(crate) mod tracker;
+mod transfer;
 pub mod undo;
 mod version1;
 

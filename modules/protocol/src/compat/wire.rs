@@ -181,6 +181,7 @@ impl From<messages::Request> for Request {
             directory: request.folder,
             timeout_seconds: request.timeout,
             task_id: request.declarer,
+            source: None,
             role: request
                 .record
                 .as_ref()
@@ -356,7 +357,9 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
         FromAgent::PlanUseRecorded(result) => Released::PlanUsed(result),
         FromAgent::PlanUse(result) => Released::PlanFound(result),
         FromAgent::ProjectRenamed(result) => Released::ProjectRenamed(result),
-        FromAgent::Undeclared(resources) => Released::Undeclared(resources),
+        FromAgent::Undeclared(resources) | FromAgent::TaskOwners { names: resources, .. } => {
+            Released::Undeclared(resources)
+        }
         FromAgent::Overlay(overlay) => Released::Overlay(overlay),
     }]
 }

@@ -57,6 +57,9 @@ pub struct Request {
     /// The role that the recorded task belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
+    /// Where the recorded task comes from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<Encoded>,
     /// The handlers that this task notifies. They are recorded before its first change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notified_handlers: Vec<PendingHandler>,
@@ -243,6 +246,7 @@ impl Request {
             task_id: String::new(),
             record: None,
             role: None,
+            source: None,
             notified_handlers: Vec::new(),
             notifier: None,
             undo_recording: None,

@@ -1,7 +1,8 @@
 //! Drift detection: each host compares itself with the state recorded in its ledgers. This changes
 //! nothing and needs no playbook.
 
-use super::ledgers::HostLedgers;
+use super::record::MachineRecord;
+use super::work_left::{self, WorkKind, WorkLeft};
 use super::{recorded_task_info, report_result};
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
@@ -9,11 +10,15 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
 use host::ledger::{DriftReport, Query, TaskDrift};
+use host::unstable::DriftScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::PendingHandler;
+use protocol::wildcard::matches;
 use serde::Serialize;
+use std::collections::{BTreeSet, HashSet};
+use std::path::Path;
 use std::sync::Arc;
 
 /// The change kind that represents a pending handler.
@@ -62,6 +67,7 @@ pub struct DriftCoverageGaps {
 /// The drift reports from one host's ledgers.
 #[derive(Default)]
 struct HostDrift {
+    record: MachineRecord,
     reports: Vec<DriftReport>,
     /// The `become` users of recorded tasks for whom no record was found.
     unrecorded_users: Vec<String>,
@@ -88,15 +94,33 @@ impl Run {
         project: Option<&'a str>,
         ignored: &'a [ResourcePattern],
     ) -> BoxFuture<'a, DriftCoverageGaps> {
+        Box::pin(async move { self.check_drift_and_work(hosts, project, ignored).await.0 })
+    }
+
+    /// Like `check_drift`, but also returns what earlier runs have left to do.
+    #[doc(hidden)]
+    pub fn check_drift_and_work<'a>(
+        &'a self,
+        hosts: &'a [String],
+        project: Option<&'a str>,
+        ignored: &'a [ResourcePattern],
+    ) -> BoxFuture<'a, (DriftCoverageGaps, Vec<WorkLeft>)> {
         Box::pin(async move {
-            let query_host = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
-                Ok(ledgers) => (host, self.read_host_drift(ledgers, project).await),
-                Err(error) => (host, Err(error)),
-            };
-            let mut results = futures::future::join_all(
-                self.read_ledgers(hosts).await.into_iter().map(query_host),
+            let drifts = futures::future::join_all(
+                hosts.iter().map(|host| self.read_host_drift(host, project)),
             )
             .await;
+            let mut results: Vec<(String, Result<HostDrift>)> =
+                hosts.iter().cloned().zip(drifts).collect();
+            let drifts: Vec<&HostDrift> =
+                results.iter().filter_map(|(_, drift)| drift.as_ref().ok()).collect();
+            let warnings = GroupedWarnings::default();
+            for drift in &drifts {
+                drift.record.warn_about_unread_parts(&warnings);
+                self.warn_if_renamed(&drift.record);
+            }
+            let work = self.find_work_left(&drifts, project, ignored);
+            let checked_hosts: HashSet<&String> = hosts.iter().collect();
             let mut gaps = DriftCoverageGaps::default();
             results.retain(|(host, result)| {
                 let should_report = result
@@ -119,48 +143,92 @@ impl Run {
                 checks: true,
                 wave: None,
             });
-            let warnings = GroupedWarnings::default();
             for (host, result) in results {
                 match result {
                     Ok(drift) => {
+                        gaps.unchecked.extend(unchecked_delegated_tasks(&drift, &checked_hosts));
                         gaps.unchecked.extend(self.report_drift(&host, drift, ignored, &warnings))
                     }
                     Err(error) => self.report_unread_ledger(&host, &error),
                 }
             }
             warnings.emit(self);
-            gaps
+            (gaps, work)
         })
     }
 
     /// Asks the agent of each user to compare the host with that user's ledger.
-    async fn read_host_drift(
-        &self,
-        ledgers: HostLedgers,
-        project: Option<&str>,
-    ) -> Result<HostDrift> {
-        let query = Query::Drift(ledgers.recorded_name.clone(), project.map(str::to_owned));
-        let users_by_project = ledgers.users.iter().flat_map(|user| &user.summary.users);
-        let users: Vec<&String> = users_by_project
-            .filter(|(recorded_project, _)| project.is_none_or(|name| name == *recorded_project))
-            .flat_map(|(_, users)| users)
-            .collect();
-        let mut drift = HostDrift {
-            has_unread_ledger: ledgers.is_root_ledger_unread()
-                || ledgers.unread_users.iter().any(|user| users.contains(&user)),
-            ..HostDrift::default()
-        };
-        drift
-            .unrecorded_users
-            .extend(ledgers.unread_users.iter().filter(|user| users.contains(user)).cloned());
-        for user in &ledgers.users {
-            let report: DriftReport = self.query_ledger(&user.login, &query).await?;
-            if !report.has_records && users.contains(&&user.content.user) {
-                drift.unrecorded_users.push(user.content.user.clone());
+    async fn read_host_drift(&self, host: &str, project: Option<&str>) -> Result<HostDrift> {
+        let record = self.read_record(host).await?;
+        let query = Query::DriftIn(DriftScope {
+            host: record.recorded_name.clone(),
+            project: project.map(str::to_owned),
+            inventory: self.inventory_id().clone(),
+        });
+        let users: BTreeSet<String> =
+            record.deployments(project).flat_map(|used| used.users.clone()).collect();
+        let mut drift = HostDrift::default();
+        for user in record.unread.iter().map(|part| &part.user) {
+            drift.has_unread_ledger |=
+                project.is_none() || user == "root" || record.has_used(project, user);
+            drift.unrecorded_users.extend(users.get(user).cloned());
+        }
+        let generations = record.generations();
+        for part in &record.parts {
+            let mut report: DriftReport = self.query_ledger(&part.login, &query).await?;
+            if !report.has_records && users.contains(&part.user) {
+                drift.unrecorded_users.push(part.user.clone());
             }
+            // Another operator has applied the project since, so that operator's part has its state.
+            let is_superseded = |project: &str| {
+                let own = part.summary.part.generations.iter().rfind(|run| run.project == project);
+                !users.contains(&part.user)
+                    && own.is_some_and(|own| {
+                        generations.iter().any(|run| {
+                            run.project == project
+                                && run.inventory == own.inventory
+                                && run.began > own.began
+                                && work_left::is_whole_success(run)
+                        })
+                    })
+            };
+            report.tasks.retain(|task| {
+                task.changes.iter().any(|change| part.is_in_home(Path::new(&change.name)))
+                    || !is_superseded(&task.project)
+            });
             drift.reports.push(report);
         }
-        Ok(drift)
+        Ok(HostDrift { record, ..drift })
+    }
+
+    fn find_work_left(
+        &self,
+        drifts: &[&HostDrift],
+        project: Option<&str>,
+        ignored: &[ResourcePattern],
+    ) -> Vec<WorkLeft> {
+        let mut work = Vec::new();
+        for HostDrift { record, reports, .. } in drifts {
+            work.extend(work_left::unfinished_runs(record, project, self.inventory_id()));
+            for (kind, name) in reports.iter().flat_map(|report| &report.due_removals) {
+                // A kind such as `SSH key` has several words.
+                let label = format!("{kind} {name}");
+                if !ignored
+                    .iter()
+                    .any(|rule| matches(&format!("{} {}", rule.kind, rule.name), &label))
+                {
+                    let message = format!("{label} is no longer declared, but still exists");
+                    work.push(WorkLeft {
+                        host: record.host.clone(),
+                        kind: WorkKind::Removal,
+                        message,
+                    });
+                }
+            }
+        }
+        let records: Vec<&MachineRecord> = drifts.iter().map(|drift| &drift.record).collect();
+        work.extend(work_left::older_commits(&records, project, self.inventory_id()));
+        work
     }
 
     /// Emits the events for one host and returns the tasks that were not checked.
@@ -272,4 +340,26 @@ impl Run {
             result,
         );
     }
+}
+
+/// Returns a host's delegated tasks, unless the check covers the machines that have their records.
+fn unchecked_delegated_tasks(
+    drift: &HostDrift,
+    checked_hosts: &HashSet<&String>,
+) -> Vec<UncheckedTask> {
+    drift
+        .reports
+        .iter()
+        .flat_map(|report| &report.delegated)
+        .filter(|(_, delegates)| {
+            delegates.is_empty()
+                || delegates.iter().any(|delegate| !checked_hosts.contains(delegate))
+        })
+        .flat_map(|(tasks, _)| tasks)
+        .map(|task| UncheckedTask {
+            host: drift.record.host.clone(),
+            task: task.clone(),
+            reason: "delegated to another host".into(),
+        })
+        .collect()
 }

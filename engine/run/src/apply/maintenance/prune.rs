@@ -4,6 +4,7 @@
 
 mod destroy;
 mod handlers;
+mod in_play;
 mod search;
 
 use super::recorded_task_info;
@@ -65,6 +66,7 @@ impl Run {
     pub fn prune(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(options) = &self.options.prune else { return };
+
             let warnings = GroupedWarnings::default();
             let hosts: Vec<String> =
                 language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
@@ -72,10 +74,10 @@ impl Run {
                 hosts.iter().map(|host| self.find_orphans(host, &warnings)),
             )
             .await;
-            let orphans_by_host = hosts
-                .iter()
-                .zip(orphans_by_host)
-                .filter(|(_, ledgers)| ledgers.iter().any(|ledger| !ledger.orphans.is_empty()));
+            let orphans_by_host = hosts.iter().zip(orphans_by_host).filter(|(host, ledgers)| {
+                ledgers.iter().any(|ledger| !ledger.orphans.is_empty())
+                    || self.pruning.with_host(host, |state| !state.planned.is_empty())
+            });
             let orphans_by_host: Vec<(&String, Vec<LedgerOrphans>)> = orphans_by_host.collect();
             if !orphans_by_host.is_empty() {
                 self.observer.observe(&Event::PruneStarted {
@@ -83,6 +85,16 @@ impl Run {
                 });
             }
             let notifications = Notifications::of(self);
+            for host in &hosts {
+                let unnotified = self.pruning.with_host(host, |state| {
+                    state.finished_play = self.records.source.stage(host).map(|stage| stage.play);
+                    std::mem::take(&mut state.unnotified)
+                });
+
+                unnotified
+                    .iter()
+                    .for_each(|orphan| notifications.notify(self, host, orphan, &warnings));
+            }
             let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
                 let mut pruner = HostPruner {
                     run: self,
@@ -93,6 +105,7 @@ impl Run {
                     kept: IndexMap::new(),
                 };
                 pruner.remove_all(ledgers).await;
+                pruner.report_planned_removals();
                 pruner.warn_about_kept_resources();
             };
             futures::future::join_all(orphans_by_host.iter().map(prune)).await;
@@ -110,6 +123,13 @@ impl HostPruner<'_> {
             Ok(protection) => protection,
             Err(error) => return self.fail(error.summary.clone(), error.hints.first().cloned()),
         };
+        let due = ledgers.iter().flat_map(|ledger| &ledger.orphans).filter(|orphan| {
+            orphan.is_created
+                && orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent)
+                && protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
+                && (self.options.packages || !orphan.is_package())
+        });
+        self.run.pruning.with_host(self.host, |state| state.due.extend(due.cloned()));
         if !self.check_removal_limit(ledgers, &protection) {
             return;
         }
@@ -155,8 +175,11 @@ impl HostPruner<'_> {
             .filter(counts_toward_limit)
             .map(|orphan| &*orphan.label)
             .collect();
-        let (count, managed) =
-            (removals.len(), ledgers.iter().map(|ledger| ledger.managed_count).sum::<usize>());
+        let earlier_count = self.run.pruning.with_host(self.host, |state| state.removal_count);
+        let (count, managed) = (
+            earlier_count + removals.len(),
+            ledgers.iter().map(|ledger| ledger.managed_count).sum::<usize>(),
+        );
         let is_small =
             count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED_REMOVALS || count * 3 <= managed);
         if self.options.reviewed.is_some()
@@ -341,11 +364,20 @@ impl HostPruner<'_> {
         if response.access {
             self.run.access_changes.record(&ledger.login.0, ledger.login.1.as_ref());
         }
+        for unreported in retained.iter().filter(|retained| retained.reason.is_empty()) {
+            self.run.pruning.with_host(self.host, |state| {
+                state.removed.insert(orphans[unreported.index].id().clone())
+            });
+        }
         if !response.changes.is_empty() {
             let retained: HashSet<usize> = retained.iter().map(|retained| retained.index).collect();
             let removed = orphans.iter().enumerate().filter(|(index, _)| !retained.contains(index));
             removed.for_each(|(_, orphan)| {
-                self.notifications.notify(self.run, self.host, orphan, self.warnings)
+                self.run.pruning.with_host(self.host, |state| {
+                    state.removed.insert(orphan.id().clone());
+                    state.removal_count += usize::from(!orphan.is_companion);
+                });
+                self.notifications.notify(self.run, self.host, orphan, self.warnings);
             });
         }
         self.run.check_undo_data(self.host, &orphans[0].task.name, undo_failure);
@@ -396,7 +428,29 @@ impl HostPruner<'_> {
             .map(|sealer| sealer.fingerprint_changes(&result.changes, false))
             .unwrap_or_default();
         statistics::count_result(self.run, self.host, &name.module, &result);
-        super::report_result(self.run, name, self.host, result);
+        if self.run.mode.is_apply() {
+            return super::report_result(self.run, name, self.host, result);
+        }
+        // A plan has one result for each task, even if its resources are removed at several points.
+        self.run.pruning.with_host(self.host, |state| match state.planned.get_mut(&name.id) {
+            Some((_, earlier)) => {
+                result.changes.splice(..0, std::mem::take(&mut earlier.changes));
+                result.seals.splice(..0, std::mem::take(&mut earlier.seals));
+                *earlier = result;
+            }
+            None => {
+                state.planned.insert(name.id, (name, result));
+            }
+        });
+    }
+
+    /// Emits the events for the removals that a plan has collected.
+    fn report_planned_removals(&self) {
+        let planned =
+            self.run.pruning.with_host(self.host, |state| std::mem::take(&mut state.planned));
+        planned
+            .into_values()
+            .for_each(|(task, result)| super::report_result(self.run, task, self.host, result));
     }
 
     fn warn_about_kept_resources(&self) {

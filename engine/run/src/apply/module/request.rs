@@ -21,9 +21,10 @@ use language::yaml::Data;
 use plan::event::Event;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
+use protocol::ledger::TaskMetadata;
 use protocol::messages::{JournalStep, Response, Status};
 use protocol::value::{Map, Value};
-use protocol::wire::{Completion, Mode, Permission, Request, Secrets};
+use protocol::wire::{Completion, Encoded, Mode, Permission, Request, Secrets};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use transport::ConnectionKind;
@@ -110,8 +111,11 @@ pub(crate) async fn send_with_journal_step(
             && !ctx.run.options.uses_ansible_behaviour
             && ctx.bool_keyword("check_mode").is_ok_and(|check_mode| !check_mode)
     };
+    let recording_host = ctx.run.recording_host(ctx.host, target);
+    let machine = recording_host.unwrap_or(ctx.host);
     let record = if should_record {
         journal::ledger_record(ctx, module, &args, scope.hidden || !environment_secrets.is_empty())
+            .map(|record| TaskMetadata { host: machine.to_owned(), ..record })
     } else {
         None
     };
@@ -171,8 +175,11 @@ pub(crate) async fn send_with_journal_step(
         (false, _) => (Mode::Check { is_declared_read_only }, Permission::ReadOnly),
     };
     let args = args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect();
+    let written_name =
+        ctx.task.name.as_ref().and_then(|name| name.as_str()).unwrap_or(&ctx.task.action.module);
+    let is_named = playbook::short_name(written_name) != playbook::short_name(module);
     let mut request = Box::new(Request {
-        task_id: stable_task_id(ctx.host, &ctx.task_info.name, module, &ctx.task_info.place),
+        task_id: stable_task_id(ctx.host, &ctx.task_info.name, is_named, &ctx.task_info.place),
         is_before_any_change: !ctx.run.mode.is_apply()
             && ctx.run.progress.has_no_possible_effects(),
         observes: is_observed,
@@ -185,6 +192,7 @@ pub(crate) async fn send_with_journal_step(
         } else {
             Vec::new()
         },
+        source: record.as_ref().map(|_| Encoded::new(&ctx.run.task_source(ctx.host, machine))),
         role: record.as_ref().and(ctx.inherited.role.as_ref()).map(|role| role.name.clone()),
         record,
         has_secrets: secret,
@@ -209,8 +217,8 @@ pub(crate) async fn send_with_journal_step(
     }
     request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
-    if live && !is_delegated && !modules::registry::is_read_only(module) {
-        ctx.run.keep_undo_data(ctx.host, &mut request);
+    if live && recording_host.is_some() && !modules::registry::is_read_only(module) {
+        ctx.run.keep_undo_data(machine, &mut request);
     }
     let throttle = throttle_semaphore(ctx, scope)?;
     let _throttle_permit = match &throttle {
@@ -281,6 +289,10 @@ pub(crate) async fn send_with_journal_step(
         let name = &ctx.task_info.name;
         response.warnings.iter_mut().for_each(|text| *text = format!("{name}: {text}"));
     }
+    if live && machine != ctx.host && !modules::registry::is_read_only(module) {
+        let has_changed = response.changes.iter().any(|change| !change.may_be_no_op());
+        ctx.run.records.ledger_usage.record_received_task(machine, has_changed);
+    }
     rules::record_protection_refusal(ctx, &response);
     ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
     if live && response.changes.iter().any(|change| change.action == Action::Run) {
@@ -292,11 +304,14 @@ pub(crate) async fn send_with_journal_step(
             &ctx.task_info.name,
             "background tasks are not undone",
         );
-    } else if live && is_delegated && response.changes.iter().any(|change| !change.may_be_no_op()) {
+    } else if live
+        && recording_host.is_none()
+        && response.changes.iter().any(|change| !change.may_be_no_op())
+    {
         ctx.run.record_irreversible(
             ctx.host,
             &ctx.task_info.name,
-            "delegated tasks are not undone",
+            "delegated tasks are not undone on hosts outside the inventory",
         );
     }
     if let Some(origin) = &conditional_task {

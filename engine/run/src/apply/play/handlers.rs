@@ -42,7 +42,10 @@ impl Batch {
                 notified_hosts.push(host.clone());
             }
         }
+
         notified_hosts.iter().for_each(|host| self.notify_pending(run, host, step));
+        super::prune_points::prune(run, self, Some(step), &notified_hosts).await;
+        all_hosts.iter().for_each(|host| run.records.source.count_flush(host));
         let hosts: Vec<Arc<str>> =
             notified_hosts.into_iter().filter(|h| run.progress.any_notified(h)).collect();
         if hosts.is_empty() {

@@ -1,7 +1,7 @@
 //! Visits the nodes of a play's graph: decides whether a host takes part in a step, and runs it.
 
-use super::include;
 use super::order::with_turns;
+use super::{include, prune_points};
 use crate::apply::context::pipelining;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
@@ -188,6 +188,14 @@ impl Batch {
                 }
             }
             StepKind::Task(task) => {
+                if run.pruning.in_play.get().is_some() && prune_points::before(self, step).is_some()
+                {
+                    slot.wait_for_earlier_steps().await;
+                    slot.wait_for_turn().await;
+                    if should_run_step(run, step, host) {
+                        prune_points::prune(run, self, Some(step), for_hosts).await;
+                    }
+                }
                 let mut may_start_early = pipelining::may_speculate(run, step);
                 loop {
                     let snapshot = slot.snapshot(may_start_early, step.is_include()).await;

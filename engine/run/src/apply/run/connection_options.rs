@@ -350,6 +350,51 @@ impl Run {
         Ok((options.connection()?, options.become_user()?))
     }
 
+    /// Returns the connections that plays with their own login user would make to a host.
+    pub(crate) fn play_connections(&self, host: &str) -> indexmap::IndexSet<Connection> {
+        let connect = |play: &std::sync::Arc<playbook::Play>| {
+            let mut context =
+                Context { vars: vec![play.keywords.vars.clone().into()], ..Context::default() };
+            for (name, node) in &play.keywords.others {
+                context.others.entry(name.clone()).or_default().push(node.clone());
+            }
+            let context = std::sync::Arc::new(context);
+            let scope = HostScope::of_host(&self.fleet, host).in_context(context.clone());
+            // A play's variables may depend on its tasks. Such a play offers no login.
+            ConnectionOptions::new(self, &scope, &scope, &context).connection().ok()
+        };
+        let Ok((default, _)) = self.connection_and_user(host) else {
+            return indexmap::IndexSet::new();
+        };
+        // The play may be meant for other hosts, so nothing but its user is taken from it.
+        let with_user = |of_play: Connection| {
+            let mut connection = default.clone();
+            match (&mut connection.kind, of_play.kind) {
+                (
+                    ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh),
+                    ConnectionKind::Ssh(theirs) | ConnectionKind::SshClient(_, theirs),
+                ) => ssh.user = theirs.user,
+                (ConnectionKind::Bus(bus), ConnectionKind::Bus(theirs)) => bus.user = theirs.user,
+                _ => {}
+            }
+            Some(connection).filter(|connection| *connection != default)
+        };
+        let selects_host = |play: &&std::sync::Arc<playbook::Play>| {
+            let pattern = play.hosts.as_str().filter(|pattern| !pattern.contains('{'));
+            let hosts = pattern.and_then(|pattern| {
+                language::locks::read(&self.fleet.inventory).select(pattern).ok()
+            });
+            hosts.is_none_or(|hosts| hosts.iter().any(|selected| selected == host))
+        };
+        self.records
+            .source
+            .plays()
+            .filter(selects_host)
+            .filter_map(connect)
+            .filter_map(with_user)
+            .collect()
+    }
+
     /// Returns the user that a host's tasks would become if a play enabled `become`.
     pub(crate) fn configured_become_user(&self, host: &str) -> Result<Become> {
         let scope = HostScope::of_host(&self.fleet, host);

@@ -1,6 +1,7 @@
 //! The scope of `engine destroy`, and what it leaves on the hosts.
 
 use super::grouped_warnings::GroupedWarnings;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// What a destroy removes. The runs that plan and apply it share one value.
 #[derive(Debug)]
@@ -11,12 +12,24 @@ pub struct DestroyScope {
     pub(crate) role: Option<String>,
     /// Descriptions of what the destroy leaves on each host.
     pub(crate) leftovers: GroupedWarnings,
+    pub(crate) is_incomplete: AtomicBool,
 }
 
 impl DestroyScope {
     /// Creates the scope for a project's resources on these hosts, or for those of one role.
     pub fn new(hosts: Vec<String>, role: Option<String>) -> DestroyScope {
-        DestroyScope { hosts, role, leftovers: GroupedWarnings::default() }
+        DestroyScope {
+            hosts,
+            role,
+            leftovers: GroupedWarnings::default(),
+            is_incomplete: AtomicBool::new(false),
+        }
+    }
+
+    /// Returns true if a host may have resources of the project that no ledger lists.
+    #[doc(hidden)]
+    pub fn is_incomplete(&self) -> bool {
+        self.is_incomplete.load(Ordering::Relaxed)
     }
 
     /// Returns true unless only one role is removed.

@@ -8,6 +8,7 @@ pub(crate) mod ledger;
 mod partial_plays;
 pub(crate) mod queries;
 pub(crate) mod skipped;
+pub(crate) mod source;
 pub(crate) mod takeover;
 mod takeover_inputs;
 pub(crate) mod undo;
@@ -17,6 +18,7 @@ use journal::Journal;
 use ledger::RunStart;
 use partial_plays::PartialPlays;
 use queries::LedgerUsage;
+use source::RunSource;
 use std::sync::OnceLock;
 use transport::bus::{RunHeartbeat, RunInputs};
 
@@ -37,6 +39,8 @@ pub(crate) struct RunRecords {
     pub(crate) ledger_usage: LedgerUsage,
     /// The plays that may be meant for more hosts than they have selected.
     pub(crate) partial_plays: PartialPlays,
+    /// Where the run's tasks come from.
+    pub(crate) source: RunSource,
 }
 
 impl RunRecords {
@@ -51,6 +55,7 @@ impl RunRecords {
             former_names: FormerNames::default(),
             ledger_usage: LedgerUsage::default(),
             partial_plays: PartialPlays::default(),
+            source: RunSource::default(),
         }
     }
 }

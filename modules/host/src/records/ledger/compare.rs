@@ -2,6 +2,7 @@
 //! In a plan, the planned changes count as made.
 
 use super::ids::locate_part;
+use super::membership;
 use super::model::{
     Deployment, ManagedProperties, RecordedContent, ResourceRecord, TaskRecord, UserProfile, digest,
 };
@@ -204,6 +205,9 @@ impl PartIndexCache {
             }
             (None, Some(Kind::Crontab)) => {
                 read_container(host, id, &entry.name).map(|text| text.is_some())
+            }
+            (None, Some(_)) if entry.kind == membership::KIND => {
+                membership::exists(host, &entry.name)
             }
             (None, Some(_)) => Ok(true),
         };

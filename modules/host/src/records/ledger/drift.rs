@@ -7,19 +7,33 @@ use super::model::{
     Deployment, DriftCheck, Ledger, ManagedProperties, TaskRecord, TaskStatus, TaskSummary,
     is_path_kind,
 };
+use super::owners::OtherOwners;
 use super::replay::{self, ModuleRegistry};
+use super::source::{InventoryId, may_be_same_inventory};
 use crate::Host;
 use crate::files::private_text::TextSource;
 use crate::overlay::OverlayEntry;
 use crate::state_files::pending_handlers;
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
+use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::unstable::withheld::withhold_content;
 use serde::{Deserialize, Serialize};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;
+
+/// What a drift check covers.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct DriftScope {
+    /// The host's name in the ledger.
+    pub host: String,
+    /// The only project to check.
+    pub project: Option<String>,
+    /// If a project was applied with this inventory, its other inventories are left out.
+    pub inventory: InventoryId,
+}
 
 /// The drift that one ledger shows for a host.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -37,6 +51,14 @@ pub struct DriftReport {
     pub conflicts: Vec<String>,
     /// Secrets that may appear in names.
     pub secrets: Vec<String>,
+    /// The kind and name of each resource that a prune was to remove, and that still exists.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub due_removals: Vec<(String, String)>,
+    /// The names of delegated tasks, and the machines that have their records.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub delegated: Vec<(BTreeSet<String>, BTreeSet<String>)>,
 }
 
 /// The differences in the resources of one task.
@@ -267,27 +289,40 @@ fn failure_of(error: ModuleError) -> Failure {
 }
 
 impl Ledger {
-    /// Checks what `project`, or every project, has declared for an inventory host.
+    /// Checks what one project, or every project, has declared for an inventory host.
     pub(super) fn drift(
         &self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
-        host_name: &str,
-        project: Option<&str>,
+        scope: &DriftScope,
     ) -> DriftReport {
+        let (host_name, project) = (scope.host.as_str(), scope.project.as_deref());
         let is_selected = |other: &str| project.is_none_or(|project| project == other);
         let mut report = DriftReport { secrets: self.secret_names(), ..DriftReport::default() };
         let mut runs = self.runs.iter().map(|recorded| &recorded.run);
         report.has_records = runs.any(|run| {
             is_selected(&run.project) && run.hosts.iter().any(|host_run| host_run.host == host_name)
         });
-        for deployment in self
-            .deployments
-            .iter()
-            .filter(|deployment| deployment.host == host_name && is_selected(&deployment.project))
-        {
-            report.has_records = true;
-            self.check_deployment(host, modules, deployment, &mut report);
+        let deployments =
+            || self.deployments.iter().filter(|deployment| deployment.host == host_name);
+        let selected = deployments().filter(|deployment| is_selected(&deployment.project));
+        let playbooks: BTreeSet<String> =
+            selected.flat_map(|deployment| deployment.playbooks.clone()).collect();
+        for deployment in deployments() {
+            let is_whole = is_selected(&deployment.project);
+            let has_inventory =
+                deployment.tasks.iter().any(|task| task.source.inventory == scope.inventory);
+            let inventory = if has_inventory { &scope.inventory[..] } else { &[] };
+            let mut checked = deployment.clone();
+            checked.tasks.retain(|task| {
+                (is_whole || task.is_in_any(&playbooks))
+                    && may_be_same_inventory(&task.source.inventory, inventory)
+            });
+            if is_whole || !checked.tasks.is_empty() {
+                report.has_records = true;
+                self.check_deployment(host, modules, &checked, &mut report);
+                report.due_removals.extend(self.due_removals(host, &checked, inventory));
+            }
         }
         report.pending_handlers = pending_handlers::load(false);
         // A run that was killed is not in the history yet, so its project is unknown.
@@ -297,6 +332,38 @@ impl Ledger {
         });
         report.has_records |= !report.pending_handlers.is_empty();
         report
+    }
+
+    /// Returns the kind and name of each resource that a prune has failed or refused to remove, or
+    /// that a rollback has restored. A directory is expected to stay while it holds other data.
+    fn due_removals(
+        &self,
+        host: &mut Host,
+        deployment: &Deployment,
+        inventory: &[String],
+    ) -> Vec<(String, String)> {
+        let (dropped, remaining): (Vec<_>, Vec<_>) =
+            deployment.tasks.iter().partition(|task| matches!(task.status, TaskStatus::Dropped(_)));
+        if dropped.is_empty() {
+            return Vec::new();
+        }
+        let mut seen: HashSet<&ResourceId> =
+            remaining.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
+        let mut others = OtherOwners::new(self, &deployment.owner(), inventory);
+        let (mut containers, mut due) = (PartIndexCache::default(), Vec::new());
+        for id in dropped.iter().flat_map(|task| task.primary_claims()).map(|claim| &claim.id) {
+            if let Some(entry) = deployment.resources.get(id)
+                && entry.is_removal_due
+                && entry.is_owned()
+                && entry.kind() != Kind::Directory
+                && seen.insert(id)
+                && containers.may_exist(host, deployment, id, entry)
+                && others.declaring(host, id).is_none()
+            {
+                due.push((entry.kind.clone(), entry.name.clone()));
+            }
+        }
+        due
     }
 
     /// Adds the drifted tasks, unchecked tasks and conflicts of one project to `report`.
@@ -317,7 +384,10 @@ impl Ledger {
             if task.status != TaskStatus::Declared {
                 let has_own_resources = task.claims.is_empty()
                     || task.claims.iter().any(|claim| !declared.contains(&claim.id));
-                if matches!(task.status, TaskStatus::Skipped(_)) && has_own_resources {
+                if matches!(task.status, TaskStatus::Skipped(_))
+                    && has_own_resources
+                    && !task.is_delegated()
+                {
                     report
                         .unchecked
                         .push(unchecked(&task.name, "skipped or failed in the last apply"));
@@ -343,12 +413,7 @@ impl Ledger {
                 });
             }
         }
-        report.unchecked.extend(
-            deployment
-                .delegated_tasks
-                .iter()
-                .map(|name| unchecked(name, "delegated to another host")),
-        );
+        report.delegated.push((deployment.delegated_tasks.clone(), deployment.delegates.clone()));
         report
             .conflicts
             .extend(conflicts::drift_conflict_warnings(host, modules, self, deployment, &drifted));

@@ -9,15 +9,15 @@
 pub(crate) mod encryption;
 mod secret_results;
 
-pub use crate::state_files::journal_files::PendingJournalEntry;
-pub use encryption::load_or_create_key;
-
+use super::generations::RunOutcome;
 use crate::calls::io_error_message;
 use crate::records::ledger::{Declaration, storage, version1};
 use crate::state_files::journal_files::DONE_SUFFIX;
+pub use crate::state_files::journal_files::PendingJournalEntry;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use crate::state_files::{run_lock, store};
 use encryption::RecordKeys;
+pub use encryption::load_or_create_key;
 use protocol::change::Action;
 use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
 use protocol::messages;
@@ -192,6 +192,16 @@ pub fn interrupted_runs(project: &str) -> Vec<String> {
             .filter(|run| !run.ends_with(DONE_SUFFIX) && !run.contains(store::DAMAGED_MARKER))
     };
     names.filter_map(|name| run(name.to_str()?)).collect()
+}
+
+/// Returns the IDs of the runs for which this user has an unfinished journal.
+pub(super) fn open_runs(owner: &protocol::ledger::TaskOwner) -> Vec<String> {
+    let prefix = format!("{}.{}.", short_hash(&owner.project), short_hash(&owner.host));
+    let has_journal = |run: &String| {
+        store::state_file_path("runs")
+            .is_some_and(|runs| runs.join(format!("{prefix}{run}")).exists())
+    };
+    interrupted_runs(&owner.project).into_iter().filter(has_journal).collect()
 }
 
 /// Returns true if a rollback has run on this host since the journal `file` was created.
@@ -734,7 +744,7 @@ impl Journal {
         // If the ledger is not writable, the new run reports that when it ends.
         let run =
             Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
-        let _ = storage::record_past_run(run, &declarations, &[]);
+        let _ = storage::record_past_run(run, &declarations, &[], RunOutcome::Interrupted);
         self.finished_steps.iter_mut().for_each(|done| done.is_in_ledger = true);
     }
 

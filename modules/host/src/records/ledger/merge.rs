@@ -1,11 +1,13 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
+use super::membership;
 use super::model::{
     Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceRecord,
     TaskRecord, TaskStatus,
 };
 use super::queries::RunReport;
 use super::skipped::{RecordedTask, file_of};
+use super::source::{RunScope, may_be_same_inventory};
 use super::tracker::{Declaration, Finding};
 use indexmap::IndexMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
@@ -19,7 +21,7 @@ pub(super) type TaskPositions = Vec<(usize, usize)>;
 
 impl Ledger {
     /// Merges a run into the deployments that it concerns. Returns the index of each, with the
-    /// positions of the run's tasks.
+    /// positions of the run's tasks. Call `take_over` first.
     pub(super) fn merge(
         &mut self,
         report: &RunReport,
@@ -29,9 +31,6 @@ impl Ledger {
         let mut owners: IndexMap<TaskOwner, Vec<(usize, &Declaration)>> = IndexMap::new();
         for host in &run.hosts {
             let name = TaskOwner { project: run.project.clone(), host: host.host.clone() };
-            host.formerly
-                .iter()
-                .for_each(|former| self.move_deployment(former, &name, run.clone.clone()));
             owners.entry(name).or_default();
         }
         for (position, declaration) in declarations.iter().enumerate() {
@@ -46,64 +45,31 @@ impl Ledger {
         owners.into_iter().map(merge).collect()
     }
 
-    /// Moves a deployment to another name, and assigns its tasks to the repository clone
-    /// `clone_id`. If the target already has a record of the same resource, that record is kept.
-    pub(super) fn move_deployment(
-        &mut self,
-        from: &TaskOwner,
-        to: &TaskOwner,
-        clone_id: Option<String>,
-    ) {
-        let is_source = |deployment: &Deployment| {
-            deployment.project == from.project && deployment.host == from.host
-        };
-        let Some(source) = self.deployments.iter().position(is_source).filter(|_| from != to)
-        else {
-            return;
-        };
-        let mut source = self.deployments.remove(source);
-        let target = self.find_or_add_deployment(&to.project, &to.host);
-        let target = &mut self.deployments[target];
-        for (id, entry) in source.resources {
-            let origin = entry.origin;
-            let target_entry = target.resources.entry(id).or_insert(entry);
-            if origin == Origin::Created {
-                target_entry.origin = origin;
-            }
-        }
-        let target_tasks: HashSet<(&str, &str)> = target
-            .tasks
-            .iter()
-            .map(|task| (task.module.as_str(), task.invocation_digest.as_str()))
-            .collect();
-        for task in &mut source.tasks {
-            task.clone_id.clone_from(&clone_id);
-            if target_tasks.contains(&(task.module.as_str(), task.invocation_digest.as_str())) {
-                task.status = TaskStatus::Dropped(task.last_changing_run.clone());
-            }
-        }
-        target.tasks.splice(..0, source.tasks);
-        target.users.extend(source.users);
-        target.former_users.extend(source.former_users);
-        target.release_dropped_claims();
-    }
-
     /// Returns the deployments that differ from `our_name` in only the project or only the host,
     /// and share tasks with this run.
     pub(super) fn similar_deployments(
         &self,
         our_name: &TaskOwner,
+        scope: &RunScope,
         declarations: &[Declaration],
     ) -> Vec<OwnerOverlap> {
         let ours: Vec<&Declaration> = declarations
             .iter()
             .filter(|declaration| {
-                declaration.owner.as_ref() == Some(our_name) && !declaration.findings.is_empty()
+                declaration.owner.as_ref() == Some(our_name)
+                    && !declaration.task.is_delegated()
+                    && !declaration.findings.is_empty()
             })
             .collect();
         let compare_with = |other: &Deployment| {
-            let theirs: Vec<&TaskRecord> =
-                other.declared_tasks().filter(|task| !task.claims.is_empty()).collect();
+            let theirs: Vec<&TaskRecord> = other
+                .declared_tasks()
+                .filter(|task| {
+                    !task.claims.is_empty()
+                        && !task.is_delegated()
+                        && scope.covers_inventory(&task.source.inventory)
+                })
+                .collect();
             let their_tasks: HashSet<&str> =
                 theirs.iter().map(|task| task.invocation_digest.as_str()).collect();
             let our_tasks: HashSet<&str> = ours
@@ -160,7 +126,7 @@ impl Deployment {
             run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
         let is_complete = host_run.is_some_and(|host| host.complete);
         let skipped_items = report.skipped.skipped_items();
-        let mut predecessors = Predecessors::new(&self.tasks, declarations);
+        let mut predecessors = Predecessors::new(&self.tasks, &report.scope, declarations);
         // The same task may run several times, as with `until`. Its record is at its last position.
         let mut tasks: IndexMap<(&str, &str, usize), (TaskRecord, usize)> = IndexMap::new();
         let mut updated_ids = HashSet::new();
@@ -190,7 +156,10 @@ impl Deployment {
         }
         let (tasks, positions): (Vec<TaskRecord>, Vec<usize>) = tasks.into_values().unzip();
         let replaced = Replacements::new(&tasks);
-        for task in self.tasks.iter_mut().filter(|task| report.covers_task(task)) {
+        update_delegated_tasks(&mut self.tasks, &tasks, report);
+        for task in
+            self.tasks.iter_mut().filter(|task| report.covers_task(task) && !task.is_delegated())
+        {
             let resource_names = task
                 .primary_claims()
                 .filter_map(|claim| self.resources.get(&claim.id))
@@ -241,8 +210,12 @@ impl Deployment {
 
     /// Releases the claims of dropped tasks that a current task also holds, or that are irrelevant
     /// to prune.
-    fn release_dropped_claims(&mut self) {
-        let declared: HashSet<ResourceId> = self.declared_ids().into_iter().cloned().collect();
+    pub(super) fn release_dropped_claims(&mut self) {
+        let mut declared: HashMap<Vec<String>, HashSet<ResourceId>> = HashMap::new();
+        for task in self.declared_tasks() {
+            let ids = declared.entry(task.source.inventory.clone()).or_default();
+            ids.extend(task.claims.iter().map(|claim| claim.id.clone()));
+        }
         self.tasks.retain_mut(|task| {
             if !matches!(task.status, TaskStatus::Dropped(_)) {
                 return true;
@@ -251,13 +224,15 @@ impl Deployment {
                 let is_only_visited = |entry: &ResourceRecord| {
                     claim.incidental
                         && entry.origin != Origin::Created
-                        && is_container(&claim.id, entry)
+                        && (is_container(&claim.id, entry) || entry.kind == membership::KIND)
                 };
-                !declared.contains(&claim.id)
-                    && self
-                        .resources
-                        .get(&claim.id)
-                        .is_some_and(|entry| !entry.absent && !is_only_visited(entry))
+                !declared.iter().any(|(inventory, ids)| {
+                    may_be_same_inventory(inventory, &task.source.inventory)
+                        && ids.contains(&claim.id)
+                }) && self
+                    .resources
+                    .get(&claim.id)
+                    .is_some_and(|entry| !entry.absent && !is_only_visited(entry))
             });
             !task.claims.is_empty()
         });
@@ -270,11 +245,35 @@ impl Deployment {
         if is_complete {
             self.former_users.append(&mut self.users);
             self.delegated_tasks.clear();
+            self.delegates.clear();
+            if !report.scope.is_destroy {
+                self.playbooks.clear();
+            }
         }
         self.users.extend(report.users.iter().cloned());
         self.former_users.retain(|user| !self.users.contains(user));
         self.delegated_tasks.extend(report.delegated_tasks.iter().cloned());
+        self.delegates.extend(report.scope.delegates.iter().cloned());
+        self.logins.extend(report.scope.logins.iter().cloned());
+        self.playbooks.extend(report.scope.playbooks.iter().cloned());
     }
+}
+
+/// Updates the records of the tasks that other hosts have delegated to this one. Their resources are
+/// never pruned, so a record is only replaced, or excluded from drift checks.
+fn update_delegated_tasks(recorded: &mut Vec<TaskRecord>, new: &[TaskRecord], report: &RunReport) {
+    let new = || new.iter().filter(|task| task.is_delegated());
+    let digests: HashSet<&String> = new().map(|task| &task.invocation_digest).collect();
+    let task_ids: HashSet<&String> = new().map(|task| &task.task_id).collect();
+    recorded.retain_mut(|task| {
+        if !task.is_delegated() || !report.covers_task(task) {
+            return true;
+        }
+        if report.scope.is_complete_everywhere && task.status == TaskStatus::Declared {
+            task.status = TaskStatus::Skipped(report.run.id.clone());
+        }
+        !digests.contains(&task.invocation_digest) && !task_ids.contains(&task.task_id)
+    });
 }
 
 /// Returns true for a path or crontab, which can contain managed parts such as lines.
@@ -314,6 +313,10 @@ fn update_entry(
     if is_first && entry.absent {
         *entry = ResourceRecord { origin, ..ResourceRecord::default() };
     }
+    if std::mem::take(&mut entry.is_reverted) {
+        entry.origin = origin;
+    }
+    entry.is_removal_due = false;
     if !finding.existed && !finding.absent && Kind::of(&finding.kind).is_always_declared() {
         entry.origin = Origin::Created;
     }
@@ -358,6 +361,9 @@ fn build_task_record(
     }
     let Some(predecessor) = predecessor else { return task };
     task.first_run.clone_from(&predecessor.first_run);
+    if task.source.stage.is_none() {
+        task.source.stage.clone_from(&predecessor.source.stage);
+    }
     if !declaration.changed {
         task.last_changing_run.clone_from(&predecessor.last_changing_run);
     }
@@ -372,7 +378,9 @@ fn build_task_record(
         is_unlocated_edit(claim) && predecessor.version1_resources.is_some() && !has_no_claims
     };
     let is_withdrawn = |claim: &Claim| {
-        !declaration.failed && claim.id.named_kind().is_some_and(Kind::is_always_declared)
+        !declaration.failed
+            && (claim.id.named_kind().is_some_and(Kind::is_always_declared)
+                || claim.id.kind_name() == membership::KIND)
     };
     let is_kept = |claim: &&Claim| {
         (claim.incidental || has_no_claims || is_same && claim.id.is_named())
@@ -412,7 +420,11 @@ fn similarity_keys(task: &TaskRecord) -> Vec<String> {
 }
 
 impl<'t> Predecessors<'t> {
-    fn new(tasks: &'t [TaskRecord], declarations: &[(usize, &Declaration)]) -> Predecessors<'t> {
+    fn new(
+        tasks: &'t [TaskRecord],
+        scope: &RunScope,
+        declarations: &[(usize, &Declaration)],
+    ) -> Predecessors<'t> {
         let rerun: HashSet<&str> = declarations
             .iter()
             .map(|(_, declaration)| declaration.task.invocation_digest.as_str())
@@ -436,6 +448,7 @@ impl<'t> Predecessors<'t> {
                 task.primary_claims().map(|claim| ((task.module.as_str(), &claim.id), task)),
             );
             if !rerun.contains(task.invocation_digest.as_str())
+                && scope.covers_inventory(&task.source.inventory)
                 && !matches!(task.status, TaskStatus::Dropped(_))
             {
                 similarity_keys(task)

@@ -1,7 +1,10 @@
 //! The data in `ledger.json`, format 2.
 
+use super::generations::RunOutcome;
+use super::source::{InventoryId, TaskSource};
 use indexmap::IndexMap;
 use protocol::ledger as version1;
+use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 pub(super) use protocol::protection::is_path_kind;
@@ -29,6 +32,9 @@ pub(crate) struct Ledger {
     /// The content of a format 1 file, until it is migrated.
     #[serde(default, rename = "tasks", skip_serializing_if = "Vec::is_empty")]
     pub(super) version1_tasks: Vec<version1::Task>,
+    /// The names whose undo data is to be moved, or deleted, when the ledger is written.
+    #[serde(skip)]
+    pub(super) moved_owners: Vec<(TaskOwner, Option<TaskOwner>)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -39,6 +45,19 @@ pub(super) struct RecordedRun {
     pub(super) commit: Option<Commit>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_undo: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_destroy: bool,
+    /// `None` for the runs of earlier releases.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) outcome: Option<RunOutcome>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) has_work_left: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) omits_tasks: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) inventory: InventoryId,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) playbooks: BTreeSet<String>,
 }
 
 /// The git commit that a run was started from.
@@ -65,6 +84,22 @@ pub(super) struct Deployment {
     /// The names of tasks whose resources are on another host.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) delegated_tasks: BTreeSet<String>,
+    /// The machines that those tasks ran on.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) delegates: BTreeSet<String>,
+    /// The users that its plays log in as, if there are several.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) logins: BTreeSet<String>,
+    /// The playbook files that it uses. Their tasks are with the project that ran them last.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) playbooks: BTreeSet<String>,
+    /// A digest of the machine ID, which differs on a clone of the machine.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) machine: Option<String>,
+    /// In the file only: the tasks that other hosts have delegated to this one. An earlier release
+    /// would prune them if they were in `tasks`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) received_tasks: Vec<TaskRecord>,
     /// In the order in which they last ran.
     pub(super) tasks: Vec<TaskRecord>,
     #[serde(with = "super::ids")]
@@ -79,6 +114,12 @@ pub(super) struct ResourceRecord {
     /// The name that the last task used, with secrets masked.
     pub(super) name: String,
     pub(super) origin: Origin,
+    /// True if an undo has removed it, so that the next apply determines its origin again.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_reverted: bool,
+    /// True if a prune was to remove it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_removal_due: bool,
     /// True if the last task declared that the resource must not exist.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) absent: bool,
@@ -176,6 +217,8 @@ pub(super) struct TaskRecord {
     /// Empty for a task of a play. `None` only until the record of an earlier release is migrated.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) role: Option<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) source: TaskSource,
     /// `file:line`.
     pub(super) place: String,
     pub(super) module: String,
@@ -298,7 +341,7 @@ pub struct TaskSummary {
     pub invocation_digest: String,
 }
 
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
@@ -314,6 +357,7 @@ impl Default for Ledger {
             runs: Vec::new(),
             deployments: Vec::new(),
             version1_tasks: Vec::new(),
+            moved_owners: Vec::new(),
         }
     }
 }
@@ -354,6 +398,14 @@ impl std::fmt::Display for Commit {
 }
 
 impl Deployment {
+    pub(super) fn owner(&self) -> TaskOwner {
+        TaskOwner { project: self.project.clone(), host: self.host.clone() }
+    }
+
+    pub(super) fn belongs_to(&self, owner: &TaskOwner) -> bool {
+        self.project == owner.project && self.host == owner.host
+    }
+
     /// Returns the tasks that are still in the playbook and were not skipped.
     pub(super) fn declared_tasks(&self) -> impl DoubleEndedIterator<Item = &TaskRecord> + Clone {
         self.tasks.iter().filter(|task| task.status == TaskStatus::Declared)
@@ -452,6 +504,16 @@ impl RecordedContent {
 }
 
 impl TaskRecord {
+    /// Returns true if another host has delegated the task to this one.
+    pub(super) fn is_delegated(&self) -> bool {
+        self.source.delegator.is_some()
+    }
+
+    /// Returns true if the task's play is in one of these playbook files.
+    pub(super) fn is_in_any(&self, playbooks: &BTreeSet<String>) -> bool {
+        self.source.playbook.as_ref().is_some_and(|playbook| playbooks.contains(playbook))
+    }
+
     pub(super) fn summary(&self) -> TaskSummary {
         TaskSummary {
             name: self.name.clone(),

@@ -2,6 +2,7 @@
 //! and no others.
 
 use super::model::{Deployment, Ledger, Origin, TaskRecord, TaskStatus};
+use super::source::may_be_same_inventory;
 use super::storage;
 use super::tracker::{Declaration, TrackedTask};
 use crate::firewall::{Claimant, OpenPorts, PortClaim};
@@ -66,9 +67,18 @@ impl<'a> ClaimSearch<'a> {
                 .iter()
                 .filter(|task| !self.rules_of(deployment, task).is_empty())
                 .collect();
-            let versions = if is_ours { self.earlier_versions(&tasks) } else { Vec::new() };
+            let is_own_task = |task: &TaskRecord| {
+                is_ours
+                    && may_be_same_inventory(
+                        &task.source.inventory,
+                        &self.current.task.source.inventory,
+                    )
+            };
+            let own_tasks: Vec<&TaskRecord> =
+                tasks.iter().copied().filter(|task| is_own_task(task)).collect();
+            let versions = self.earlier_versions(&own_tasks);
             for task in tasks {
-                let claimant = if is_ours {
+                let claimant = if is_own_task(task) {
                     self.classify(deployment, task, &versions)
                 } else {
                     (!is_dropped(task)).then_some(Claimant::OtherTask)

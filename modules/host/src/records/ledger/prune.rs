@@ -5,11 +5,15 @@
 
 use super::compare::{self, PartIndexCache};
 use super::ids::named_id;
+use super::membership;
 use super::model::{
     Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord,
     TaskStatus, TaskSummary,
 };
+use super::owners::OtherOwners;
+use super::queries::RunReport;
 use super::replay::{self, ModuleRegistry};
+use super::source::Stage;
 use super::tracker::Declaration;
 use crate::Host;
 use crate::files::display_path;
@@ -93,6 +97,25 @@ impl Orphan {
         !self.id.kind().is_path() && self.entry.has_masked_name(&self.id)
     }
 
+    /// Returns its identity.
+    #[doc(hidden)]
+    pub fn id(&self) -> &ResourceId {
+        &self.id
+    }
+
+    /// Returns the position that its task had in the run.
+    #[doc(hidden)]
+    pub fn stage(&self) -> Option<&Stage> {
+        self.record.source.stage.as_ref()
+    }
+
+    /// Returns true if it is a systemd unit, or the file of one.
+    #[doc(hidden)]
+    pub fn is_unit(&self) -> bool {
+        self.entry.kind() == Kind::Unit
+            || self.id.path().is_some_and(|path| super::removal::unit_name(&path).is_some())
+    }
+
     /// Orders removals so that nothing is removed while another orphan still needs it.
     fn removal_order(&self) -> (u8, std::cmp::Reverse<usize>) {
         let depth = |path: &Path| path.components().count();
@@ -129,7 +152,7 @@ impl Orphan {
 /// What the tasks of one deployment need on the host, directly or indirectly.
 pub(super) struct RequiredResources<'a> {
     deployment: &'a Deployment,
-    ids: HashSet<&'a ResourceId>,
+    pub(super) ids: HashSet<&'a ResourceId>,
     whole_files: HashSet<&'a ResourceId>,
     parent_directories: HashSet<PathBuf>,
     paths_by_name: HashMap<OsString, Vec<PathBuf>>,
@@ -139,7 +162,7 @@ pub(super) struct RequiredResources<'a> {
 }
 
 impl<'a> RequiredResources<'a> {
-    fn new(
+    pub(super) fn new(
         deployment: &'a Deployment,
         tasks: impl Iterator<Item = &'a TaskRecord>,
     ) -> RequiredResources<'a> {
@@ -247,25 +270,33 @@ struct OrphanSearch<'a> {
     containers: PartIndexCache,
     declared: RequiredResources<'a>,
     skipped: RequiredResources<'a>,
-    other_deployments: Vec<RequiredResources<'a>>,
+    other_owners: OtherOwners<'a>,
     /// The links that declared paths resolve through, and the targets of declared links.
     link_targets: HashSet<ResourceId>,
 }
 
 impl Ledger {
     /// Returns the orphans of the deployment at `index`, in the order in which to remove them.
-    /// `run` must already be merged into the ledger.
+    /// The run must already be merged into the ledger.
     pub(super) fn orphans(
         &self,
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         index: usize,
-        run: &Run,
+        report: &RunReport,
         declarations: &[Declaration],
     ) -> Vec<Orphan> {
         let deployment = &self.deployments[index];
         let mut claimants: IndexMap<&ResourceId, Vec<(&TaskRecord, &Claim)>> = IndexMap::new();
-        for task in deployment.tasks.iter().rev().filter(|task| task.status != TaskStatus::Declared)
+        let own_tasks = || {
+            deployment
+                .tasks
+                .iter()
+                .filter(|task| report.scope.covers_inventory(&task.source.inventory))
+        };
+        for task in own_tasks()
+            .rev()
+            .filter(|task| task.status != TaskStatus::Declared && !task.is_delegated())
         {
             task.claims
                 .iter()
@@ -275,25 +306,21 @@ impl Ledger {
         if claimants.is_empty() {
             return Vec::new();
         }
-        let other_deployments =
-            self.deployments.iter().filter(|other| !std::ptr::eq(*other, deployment));
         let mut search = OrphanSearch {
             ledger: self,
-            run,
+            run: &report.run,
             deployment,
             declarations,
             containers: PartIndexCache::default(),
-            declared: RequiredResources::new(deployment, deployment.declared_tasks()),
+            declared: RequiredResources::new(
+                deployment,
+                own_tasks().filter(|task| task.status == TaskStatus::Declared),
+            ),
             skipped: RequiredResources::new(
                 deployment,
-                deployment
-                    .tasks
-                    .iter()
-                    .filter(|task| matches!(task.status, TaskStatus::Skipped(_))),
+                own_tasks().filter(|task| matches!(task.status, TaskStatus::Skipped(_))),
             ),
-            other_deployments: other_deployments
-                .map(RequiredResources::of_remaining_tasks)
-                .collect(),
+            other_owners: OtherOwners::new(self, &deployment.owner(), &report.scope.inventory),
             link_targets: link_targets(host, deployment, declarations),
         };
         let mut orphans: Vec<Orphan> = claimants
@@ -312,6 +339,12 @@ impl Ledger {
             // The unit is removed with its file.
             orphan.retention = Some(Retention::permanent(""));
         }
+        // Memberships are removed with their user.
+        let removed = orphans.iter().filter(|orphan| orphan.retention.is_none());
+        let users: HashSet<String> = removed.filter_map(Orphan::user).map(str::to_owned).collect();
+        orphans.retain(|orphan| {
+            orphan.kind() != membership::KIND || !users.contains(&orphan.change_name)
+        });
         orphans.sort_by_cached_key(Orphan::removal_order);
         orphans
     }
@@ -392,6 +425,7 @@ impl OrphanSearch<'_> {
             container_name: container.map(|(_, entry)| entry.name.clone()).unwrap_or_default(),
             record: TaskRecord {
                 role: task.role.clone(),
+                source: task.source.clone(),
                 module: task.module.clone(),
                 args: task
                     .args
@@ -423,24 +457,18 @@ impl OrphanSearch<'_> {
         entry: &ResourceRecord,
         task: &TaskRecord,
     ) -> Option<Retention> {
-        let deployment = self.deployment;
         if self.is_from_other_clone(task) {
             let reason = "another repository in a directory of the same name may declare it; name this project with `--project`";
             return Some(Retention::temporary(reason));
         }
-        for required in &mut self.other_deployments {
-            // A directory that contains another project's files is kept because it is not empty.
-            if (entry.kind() != Kind::Directory || required.ids.contains(id))
-                && required.requires(host, &mut self.containers, deployment, id)
-            {
-                let Deployment { project, host: name, .. } = required.deployment;
-                let other = if *project == deployment.project {
-                    format!("the host {name}")
-                } else {
-                    format!("the project {project}")
-                };
-                return Some(Retention::temporary(format!("{other} declares it too")));
-            }
+        // A directory that contains another project's files is kept because it is not empty.
+        let other = if entry.kind() == Kind::Directory {
+            self.other_owners.naming(id)
+        } else {
+            self.other_owners.declaring(host, id)
+        };
+        if let Some(other) = other {
+            return Some(Retention::temporary(format!("{other} declares it too")));
         }
         let cannot_undo = || {
             Some(Retention::permanent(format!("prune cannot undo the module `{}`", task.module)))
@@ -451,6 +479,7 @@ impl OrphanSearch<'_> {
                     "prune only stops a service whose unit file this project created",
                 ));
             }
+            Origin::Existing if self.is_left_by_creator(id) => {}
             Origin::Unknown => {
                 return Some(Retention::permanent(
                     "the record from an earlier release does not prove that this project created it",
@@ -469,6 +498,7 @@ impl OrphanSearch<'_> {
         let traits = (modules.traits)(&task.module);
         match entry.kind().mechanism() {
             Mechanism::User | Mechanism::Group | Mechanism::Crontab => None,
+            _ if entry.kind == membership::KIND => None,
             Mechanism::Package if traits.installs_packages => {
                 package_retention(host, id, entry, task)
             }
@@ -490,6 +520,14 @@ impl OrphanSearch<'_> {
                 .task_that_needs(host, modules, id)
                 .map(|name| Retention::temporary(format!("the task `{name}` relies on it"))),
         }
+    }
+
+    /// Returns true if another project created the resource, and a prune or destroy of that project
+    /// kept it only for its other owners. The last of them removes it.
+    fn is_left_by_creator(&self, id: &ResourceId) -> bool {
+        let mut entries =
+            self.ledger.deployments.iter().filter_map(|other| other.resources.get(id));
+        entries.any(|entry| entry.is_owned() && entry.is_removal_due)
     }
 
     /// Returns true if the task was recorded from another repository clone, and so may belong to
@@ -572,6 +610,9 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &ResourceRecord)) -> 
     match id.path() {
         Some(path) if resolves_to(host, &entry.name, &path) => entry.name.clone(),
         Some(path) => display_path(&path),
+        None if entry.kind == membership::KIND => {
+            membership::parse(&entry.name).map_or(&*entry.name, |(user, _)| user).to_owned()
+        }
         None if entry.has_masked_name(id) => compare::account_name(host, id, &entry.name)
             .ok()
             .flatten()

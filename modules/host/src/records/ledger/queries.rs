@@ -1,8 +1,12 @@
 //! The controller's ledger queries and their responses.
 
+use super::adoption::Adoption;
+use super::drift::DriftScope;
 use super::model::{Commit, TaskRecord};
 use super::prune::Orphan;
 use super::skipped::SkippedTasks;
+use super::source::{InventoryId, RunScope};
+use super::summary::PartSummary;
 use super::undo::{StepRequest, UndoRecording, UndoStep};
 use protocol::ledger::{OwnerOverlap, Run, TaskOwner};
 use protocol::wire::{Encoded, LedgerQuery};
@@ -40,6 +44,12 @@ pub enum Query {
     UndoHistory(TaskOwner),
     /// Plans or performs a step of an undo, and returns its [`StepAnswer`](super::undo::StepAnswer).
     Undo(StepRequest),
+    /// Like `Drift`, for one inventory.
+    #[doc(hidden)]
+    DriftIn(DriftScope),
+    /// Lists or adopts existing resources.
+    #[doc(hidden)]
+    Adopt(Box<Adoption>),
 }
 
 /// The details of a run on one host that only the controller has.
@@ -75,6 +85,10 @@ pub struct RunReport {
     /// The other tasks that ran commands, although they reported no change.
     #[serde(default)]
     pub unreported: Vec<String>,
+    /// What the run is responsible for.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub scope: Box<RunScope>,
 }
 
 /// The ledger data that `ReadLedger` does not return.
@@ -88,6 +102,10 @@ pub struct Summary {
     /// The IDs of the runs that were undos.
     #[serde(default)]
     pub undos: BTreeSet<String>,
+    /// This user's part of the machine's record.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub part: PartSummary,
 }
 
 /// A ledger's view of the current run.
@@ -119,6 +137,14 @@ pub struct Inspection {
     /// The roles whose tasks have resources of the project.
     #[serde(default)]
     pub roles: BTreeSet<String>,
+    /// The inventories that tasks were applied with.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub inventories: Vec<(TaskOwner, InventoryId)>,
+    /// The playbooks whose resources are left to another project, each with that project.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub handed_over: Vec<(String, String)>,
 }
 
 /// An orphan that was not removed.
@@ -148,9 +174,10 @@ impl RunReport {
         RunReport { run, ..RunReport::default() }
     }
 
-    /// Returns false if the run is limited to a role, and the recorded task is not in that role.
+    /// Returns false if the task belongs to another inventory, or the run is limited to another role.
     pub(super) fn covers_task(&self, task: &TaskRecord) -> bool {
-        self.role.is_none() || self.role.as_deref() == task.role()
+        (self.role.is_none() || self.role.as_deref() == task.role())
+            && self.scope.covers_inventory(&task.source.inventory)
     }
 }
 
@@ -161,7 +188,7 @@ pub fn covers_orphan(report: &RunReport, orphan: &Orphan) -> bool {
 
 impl Query {
     pub(crate) fn may_run_modules(&self) -> bool {
-        matches!(self, Query::Drift(..) | Query::Remove { .. } | Query::Undo(_))
+        matches!(self, Query::Drift(..) | Query::DriftIn(_) | Query::Remove { .. } | Query::Undo(_))
     }
 
     /// Returns the account that the query removes.

@@ -1,6 +1,8 @@
 //! A format 1 view of the ledger, for the messages and functions of released versions. See
 //! [`crate::records::ledger`] for the ledger itself.
 
+use super::generations::RunOutcome;
+use super::queries::RunReport;
 use crate::records::ledger::{storage, version1};
 use protocol::change::{Action, Change};
 use protocol::ledger::{ExecutedTask, Ledger, Resource, Run, Task, UndoneTask};
@@ -28,10 +30,12 @@ pub fn is_kept_by_root() -> bool {
 /// # Errors
 /// Returns the path and the reason if the ledger cannot be written.
 pub fn close(run: Run, seen: Vec<ExecutedTask>, undone: &[UndoneTask]) -> Result<(), String> {
+    let outcome = RunOutcome::of(&RunReport::of(run.clone()));
     storage::record_past_run(
         run,
         &seen.into_iter().map(version1::declaration_from_version1).collect::<Vec<_>>(),
         undone,
+        outcome,
     )
 }
 

@@ -1,6 +1,7 @@
 //! Removes orphans, unless they have changed since the project recorded them.
 
 use super::ids::locate_part;
+use super::membership;
 use super::model::RemovalPolicy;
 use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
@@ -36,6 +37,8 @@ pub(super) enum RemovalStep {
     RemovePort,
     /// Check a mount against its task, and remove it.
     RemoveMount,
+    /// Take a user out of a group.
+    RemoveMembership,
     /// Run this module.
     Run(String, Map),
     /// Another step removes it.
@@ -81,6 +84,7 @@ pub(super) fn prepare(
             (None, Mechanism::Group) => prepare_group(host, orphan)?,
             (None, Mechanism::AnyFirewall) => RemovalStep::RemovePort,
             (None, Mechanism::Mount) => RemovalStep::RemoveMount,
+            (None, _) if orphan.kind() == membership::KIND => RemovalStep::RemoveMembership,
             (None, mechanism) if mechanism != Mechanism::Crontab && orphan.id.is_named() => {
                 prepare_module_removal(host, modules, orphan, orphans)
             }
@@ -249,6 +253,9 @@ pub(super) fn perform(
         RemovalStep::RemovedByOtherStep => Ok(None),
         RemovalStep::RemovePort => remove_port(host, orphan).map(|()| None),
         RemovalStep::RemoveMount => mount_removal::remove(host, orphan),
+        RemovalStep::RemoveMembership => {
+            membership::remove(host, modules, &orphan.entry.name).map(|()| None)
+        }
         RemovalStep::Run(module, args) => {
             if let Some(user) = orphan.user().filter(|_| host.has_program("crontab"))
                 && host

@@ -2,17 +2,17 @@
 //! and writes the run into the ledger when it ends.
 
 use super::compare::PartIndexCache;
-use super::final_state::{RunActivity, positions_by_task};
+use super::drift::DriftScope;
+use super::generations::{EndedRun, RunOutcome};
 use super::journal::RunJournals;
 use super::model::{Claim, Deployment, Ledger, RecordedRun, digest};
 use super::prune::{Orphan, RequiredResources};
-use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary};
+use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport};
 use super::replay::ModuleRegistry;
 use super::secret_names::TaskSecrets;
+use super::source::RunScope;
 use super::tracker::{Declaration, TrackedTask, tracked_task};
-use super::undo::{
-    LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory, UndoRecording,
-};
+use super::undo::{LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory};
 use super::{conflicts, removal, storage, undo, version1};
 use crate::Host;
 use crate::state_files::{pending_handlers, store};
@@ -23,10 +23,8 @@ use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::wire::{Completion, Encoded, Operation, Request};
 use serde::{Deserialize, Serialize};
-use std::collections::{HashMap, HashSet};
-
-/// How many runs of each project the history keeps.
-const MAX_RUNS_PER_PROJECT: usize = 100;
+use std::collections::HashSet;
+use std::path::PathBuf;
 
 /// What an agent has declared and removed in the current run.
 #[derive(Default, Serialize, Deserialize)]
@@ -35,6 +33,8 @@ pub struct RunLog {
     /// The orphans that were removed, or that will never be.
     handled_orphans: Vec<(TaskOwner, ResourceId)>,
     report: Option<RunReport>,
+    /// The undo directories of the runs that this run reverts, oldest first.
+    reverted: Vec<PathBuf>,
     is_closed: bool,
 }
 
@@ -101,12 +101,24 @@ impl RunLog {
         query: Query,
     ) -> Result<Completion, String> {
         let response = Response { id: request.id, ..Response::default() };
+        if let Query::Undo(step) = &query
+            && request.is_live()
+        {
+            self.reverted =
+                step.runs.iter().filter_map(|run| undo::run_directory(&step.owner, run)).collect();
+        }
         match query {
-            Query::Summary(name) => Ok(with_answer(response, &storage::read()?.summary(&name))),
-            Query::Drift(name, project) => Ok(with_answer(
-                response,
-                &storage::read()?.drift(host, modules, &name, project.as_deref()),
-            )),
+            Query::Summary(name) => {
+                Ok(with_answer(response, &storage::read()?.summary(host, &name)))
+            }
+            Query::Drift(name, project) => {
+                let scope = DriftScope { host: name, project, ..DriftScope::default() };
+                Ok(with_answer(response, &storage::read()?.drift(host, modules, &scope)))
+            }
+            Query::DriftIn(scope) => {
+                Ok(with_answer(response, &storage::read()?.drift(host, modules, &scope)))
+            }
+            Query::Adopt(adoption) => Ok(with_answer(response, &adoption.run()?)),
             Query::Inspect(report) => {
                 Ok(with_answer(response, &self.inspect(host, modules, journals, &report)?))
             }
@@ -164,18 +176,15 @@ impl RunLog {
         };
         let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
         let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
-        let belongs_to_run = |other: &&Deployment| {
-            [&owner]
-                .into_iter()
-                .chain(&host_run.formerly)
-                .any(|n| n.project == other.project && n.host == other.host)
-        };
-        inspection.managed_count =
-            ledger.deployments.iter().filter(belongs_to_run).map(count_resources).sum();
+        inspection.inventories = ledger.inventories();
+        inspection.similar_deployments =
+            ledger.similar_deployments(&owner, &report.scope, &self.declarations);
+        inspection.handed_over = ledger.take_over(report);
         for deployment in
             ledger.deployments.iter().filter(|candidate| !candidate.resources.is_empty())
         {
-            if belongs_to_run(&deployment) {
+            if deployment.belongs_to(&owner) {
+                inspection.managed_count = count_resources(deployment, &report.scope);
                 let tasks = deployment.tasks.iter().filter(|task| !task.claims.is_empty());
                 inspection.roles.extend(tasks.filter_map(|task| task.role()).map(str::to_owned));
             } else {
@@ -183,16 +192,14 @@ impl RunLog {
                 inspection.other_names.push(TaskOwner { project, host });
             }
         }
-        inspection.similar_deployments = ledger.similar_deployments(&owner, &self.declarations);
-        inspection.last_commit =
-            ledger.last_run(&owner).and_then(|recorded| recorded.commit.clone());
+        inspection.last_commit = ledger.last_commit(&owner, &report.scope).cloned();
         ledger.merge(report, &self.declarations);
         let index = ledger.find_or_add_deployment(&owner.project, &owner.host);
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
         inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
         if host_run.complete {
-            inspection.orphans = ledger.orphans(host, modules, index, run, &self.declarations);
+            inspection.orphans = ledger.orphans(host, modules, index, report, &self.declarations);
         }
         if !inspection.orphans.is_empty() || !inspection.conflicts.is_empty() {
             inspection.secrets = ledger.secret_names();
@@ -234,6 +241,7 @@ impl RunLog {
             report.has_several_connections,
         );
         let mut ledger = storage::read()?;
+        ledger.take_over(report);
         ledger.merge(report, &self.declarations);
         let mut required: Vec<RequiredResources<'_>> =
             ledger.deployments.iter().map(RequiredResources::of_remaining_tasks).collect();
@@ -310,7 +318,7 @@ impl RunLog {
     ) -> Response {
         let owner = TaskOwner { project: undo.task.project.clone(), host: undo.task.host.clone() };
         let orphans =
-            version1::ledger_for_undo(undo).orphans(host, modules, 0, &Run::default(), &[]);
+            version1::ledger_for_undo(undo).orphans(host, modules, 0, &RunReport::default(), &[]);
         let (response, kept) =
             self.remove_orphans(host, modules, request, (&owner, &orphans), undo.packages);
         Response {
@@ -347,14 +355,18 @@ impl RunLog {
         // The journal still has the declarations that were just taken.
         self.is_closed = true;
         let report = RunReport { run, ..log.report.unwrap_or_default() };
-        let has_succeeded =
-            !report.is_interrupted && report.run.hosts.iter().all(|host_run| host_run.failed == 0);
         host.begin_module_run(true, Vec::new());
         host.begin_module_run(false, Vec::new());
-        let outcome =
-            if has_succeeded { RunOutcome::Succeeded(modules) } else { RunOutcome::Failed };
+        let ended = EndedRun {
+            report: &report,
+            declarations: &log.declarations,
+            handled_orphans: &log.handled_orphans,
+            reverted: &log.reverted,
+            outcome: RunOutcome::of(&report),
+            modules: Some(modules),
+        };
         let unreachable = storage::update(|ledger| {
-            ledger.record_run(host, &report, &log.declarations, &log.handled_orphans, outcome);
+            ledger.record_run(host, &ended);
             unreachable_handlers(ledger, &report)
         })?;
         let Some((file, unreachable)) =
@@ -448,19 +460,12 @@ fn undo_step(
     with_answer(finish_module_run(host, request, status_of(result, request.is_live())), &answer)
 }
 
-/// How a run has ended on this host.
-#[derive(Clone, Copy)]
-pub(super) enum RunOutcome<'a> {
-    Succeeded(ModuleRegistry<'a>),
-    Failed,
-    /// It was killed, and a later run has found its journal.
-    Killed,
-}
-
 /// Counts the existing resources that tasks name. A by-product, such as a parent directory, counts
 /// only if its task names nothing else.
-fn count_resources(deployment: &Deployment) -> usize {
-    let named = deployment.tasks.iter().flat_map(|task| {
+fn count_resources(deployment: &Deployment, scope: &RunScope) -> usize {
+    let tasks =
+        deployment.tasks.iter().filter(|task| scope.covers_inventory(&task.source.inventory));
+    let named = tasks.flat_map(|task| {
         let has_primary = task.primary_claims().next().is_some();
         task.claims.iter().filter(move |claim| !claim.incidental || !has_primary)
     });
@@ -490,27 +495,6 @@ fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandl
 }
 
 impl Ledger {
-    fn summary(&self, host: &str) -> Summary {
-        let commits = self
-            .runs
-            .iter()
-            .filter_map(|recorded| Some((recorded.run.id.clone(), recorded.commit.clone()?)))
-            .collect();
-        let deployments = self.deployments.iter().filter(|deployment| deployment.host == host);
-        Summary {
-            commits,
-            users: deployments
-                .map(|deployment| (deployment.project.clone(), deployment.users.clone()))
-                .collect(),
-            undos: self
-                .runs
-                .iter()
-                .filter(|recorded| recorded.is_undo)
-                .map(|recorded| recorded.run.id.clone())
-                .collect(),
-        }
-    }
-
     fn undo_history(&self, host: &mut Host, owner: &TaskOwner) -> Result<UndoHistory, String> {
         let project_runs =
             self.runs.iter().filter(|recorded| recorded.run.project == owner.project);
@@ -533,105 +517,5 @@ impl Ledger {
             users: deployments.flat_map(|deployment| deployment.users.iter().cloned()).collect(),
             root_has_data: store::root_may_have("undo"),
         })
-    }
-
-    fn last_run(&self, owner: &TaskOwner) -> Option<&RecordedRun> {
-        self.runs.iter().rev().find(|recorded| {
-            recorded.run.project == owner.project
-                && recorded.run.hosts.iter().any(|host_run| host_run.host == owner.host)
-        })
-    }
-
-    /// Records a run's tasks and the final state of their resources, and forgets the
-    /// `handled_orphans`. Adds the run to the history if it changed something, failed, or has a new
-    /// commit or other tasks.
-    pub(super) fn record_run(
-        &mut self,
-        host: &mut Host,
-        report: &RunReport,
-        declarations: &[Declaration],
-        handled_orphans: &[(TaskOwner, ResourceId)],
-        outcome: RunOutcome<'_>,
-    ) {
-        let run = &report.run;
-        let declared = |ledger: &Ledger| -> HashSet<(String, String)> {
-            let deployments =
-                ledger.deployments.iter().filter(|deployment| deployment.project == run.project);
-            deployments
-                .flat_map(|deployment| {
-                    deployment
-                        .declared_tasks()
-                        .filter(|task| !task.claims.is_empty())
-                        .map(|task| (deployment.host.clone(), task.invocation_digest.clone()))
-                })
-                .collect()
-        };
-        let declared_before = declared(self);
-        let activity = RunActivity::new(
-            declarations,
-            run.hosts.iter().map(|host_run| host_run.changed).sum(),
-            matches!(outcome, RunOutcome::Killed),
-        );
-        for (index, positions) in self.merge(report, declarations) {
-            let deployment = &mut self.deployments[index];
-            let positions = positions_by_task(deployment, &positions);
-            let is_this_deployment = |name: &TaskOwner| {
-                name.project == deployment.project && name.host == deployment.host
-            };
-            let handled_orphans = handled_orphans
-                .iter()
-                .filter(|(name, _)| is_this_deployment(name))
-                .map(|(_, id)| id.clone())
-                .collect();
-            deployment.forget(&handled_orphans);
-            let is_complete = run
-                .hosts
-                .iter()
-                .any(|host_run| host_run.host == deployment.host && host_run.complete);
-            let edited = activity.record_state(host, deployment, is_complete);
-            if let RunOutcome::Succeeded(modules) = outcome {
-                activity.record_baselines(host, modules, deployment, &positions, &edited);
-            }
-        }
-        self.deployments.retain(|candidate| {
-            !(candidate.tasks.is_empty()
-                && candidate.users.is_empty()
-                && candidate.former_users.is_empty()
-                && candidate.delegated_tasks.is_empty())
-        });
-        let is_new_commit = |host_run: &protocol::ledger::HostRun| {
-            let last = self
-                .last_run(&TaskOwner { project: run.project.clone(), host: host_run.host.clone() });
-            report.commit.is_some() && last.is_some_and(|last| last.commit != report.commit)
-        };
-        if run
-            .hosts
-            .iter()
-            .any(|host_run| host_run.changed + host_run.failed > 0 || is_new_commit(host_run))
-            || declared_before != declared(self)
-        {
-            // Another agent of this user may have recorded it.
-            self.runs
-                .retain(|recorded| recorded.run.id != run.id || recorded.run.hosts != run.hosts);
-            let is_undo = report.recording.as_ref().is_some_and(UndoRecording::is_undo);
-            self.runs.push(RecordedRun {
-                run: run.clone(),
-                commit: report.commit.clone(),
-                is_undo,
-            });
-            self.trim_history();
-        }
-    }
-
-    /// Keeps only the latest `MAX_RUNS_PER_PROJECT` runs of each project.
-    fn trim_history(&mut self) {
-        let mut counts: HashMap<String, usize> = HashMap::new();
-        self.runs.reverse();
-        self.runs.retain(|recorded| {
-            let count = counts.entry(recorded.run.project.clone()).or_default();
-            *count += 1;
-            *count <= MAX_RUNS_PER_PROJECT
-        });
-        self.runs.reverse();
     }
 }

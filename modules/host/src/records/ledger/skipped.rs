@@ -54,20 +54,22 @@ pub(super) fn file_of(location: &str) -> &str {
 impl SkippedTask {
     /// Returns true if this may be the recorded task, judging by its name, location or target.
     fn may_match(&self, recorded: &RecordedTask<'_>) -> bool {
-        let without_role = recorded
-            .role
-            .and(recorded.name.split_once(" : "))
-            .map_or(recorded.name, |(_, name)| name);
+        // A recorded name starts with the task's role, whereas an unrendered name does not.
+        let in_role = recorded.role.map(|role| format!("{role} : {}", self.name));
+        let names = || std::iter::once(&self.name).chain(&in_role);
         let is_same_file = file_of(&self.place) == file_of(recorded.location);
         let is_same_module = self
             .module
             .as_deref()
             .zip(recorded.module)
             .is_none_or(|(skipped_module, recorded_module)| skipped_module == recorded_module);
-        let is_same_name = [recorded.name, without_role].iter().any(|name| *name == self.name)
-            && (self.is_named || is_same_file);
-        let fits_template =
-            || self.name.contains('*') && is_same_file && matches(&self.name, without_role);
+        let is_same_name =
+            names().any(|name| name == recorded.name) && (self.is_named || is_same_file);
+        let fits_template = || {
+            self.name.contains('*')
+                && is_same_file
+                && names().any(|name| matches(name, recorded.name))
+        };
         let has_target = || {
             self.target
                 .iter()

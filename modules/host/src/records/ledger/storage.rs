@@ -1,16 +1,20 @@
 //! Reads and writes `ledger.json`.
 
+use super::generations::{EndedRun, RunOutcome};
 use super::ids::named_id;
 use super::model::{Deployment, Ledger, Origin, VERSION, to_path};
 use super::queries::RunReport;
-use super::run_log::RunOutcome;
+use super::source::RunScope;
 use super::tracker::{Declaration, size_and_mtime};
+use super::undo;
 use crate::large_content::LargeContent;
 use crate::state_files::store;
 use crate::{BlobSource, Host};
 use protocol::ledger::{OwnerOverlap, Run, TaskOwner, UndoneTask};
+use protocol::messages::UndeclaredResources;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
+use protocol::wire::FromAgent;
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -52,13 +56,24 @@ pub(crate) fn read() -> Result<Ledger, String> {
 pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<T>, String> {
     let Some(file) = store::state_file_path(FILE_NAME) else { return Ok(None) };
     refuse_newer(&file)?;
-    let mut result = None;
+    let (mut result, mut moved_owners) = (None, Vec::new());
     let change = |ledger: &mut Ledger| {
         ledger.finish_loading();
         result = Some(change(ledger));
         ledger.hide_secret_paths();
+        moved_owners = std::mem::take(&mut ledger.moved_owners);
+        for deployment in &mut ledger.deployments {
+            deployment.received_tasks =
+                deployment.tasks.extract_if(.., |task| task.is_delegated()).collect();
+        }
     };
     store::edit(&file, change, |_| false)?;
+    for (from, to) in moved_owners {
+        match to {
+            Some(to) => undo::move_store(&from, &to)?,
+            None => undo::delete_store(&from)?,
+        }
+    }
     Ok(result)
 }
 
@@ -97,25 +112,44 @@ pub(crate) fn record_past_run(
     run: Run,
     declarations: &[Declaration],
     undone: &[UndoneTask],
+    outcome: RunOutcome,
 ) -> Result<(), String> {
     let mut host = Host::without_http(Box::new(NoContent));
     let handled_orphans: Vec<(TaskOwner, ResourceId)> =
         undone.iter().flat_map(super::version1::removed_resources).collect();
-    update(|ledger| {
-        ledger.record_run(
-            &mut host,
-            &RunReport::of(run),
-            declarations,
-            &handled_orphans,
-            RunOutcome::Killed,
-        )
-    })
-    .map(drop)
+    let mut report = RunReport::of(run);
+    if let Some(declaration) = declarations.iter().find(|declaration| declaration.owner.is_some()) {
+        report.scope.inventory.clone_from(&declaration.task.source.inventory);
+    }
+    let ended = EndedRun {
+        report: &report,
+        declarations,
+        handled_orphans: &handled_orphans,
+        reverted: &[],
+        outcome,
+        modules: None,
+    };
+    update(|ledger| ledger.record_run(&mut host, &ended)).map(drop)
+}
+
+/// Returns the response to `FindTaskOwners`.
+pub fn task_owners(user: &str) -> FromAgent {
+    // An unreadable ledger has no names to take over.
+    let ledger = read().unwrap_or_default();
+    let names = UndeclaredResources {
+        user: user.to_owned(),
+        names: ledger.deployment_names(),
+        ..UndeclaredResources::default()
+    };
+    FromAgent::TaskOwners { names, inventories: ledger.inventories() }
 }
 
 /// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.
 pub(crate) fn rename_project(project: &str, to: Option<&str>) -> Result<usize, String> {
-    if read()?.deployments.iter().all(|deployment| deployment.project != project) {
+    let Ledger { deployments, runs, .. } = read()?;
+    if deployments.iter().all(|deployment| deployment.project != project)
+        && runs.iter().all(|past| past.run.project != project)
+    {
         return Ok(0);
     }
     let count = update(|ledger| {
@@ -128,9 +162,20 @@ pub(crate) fn rename_project(project: &str, to: Option<&str>) -> Result<usize, S
             let name =
                 |project: &str| TaskOwner { project: project.to_owned(), host: host.clone() };
             // An empty clone ID means that the user explicitly assigned these tasks to the project.
-            ledger.move_deployment(&name(project), &name(to), Some(String::new()));
+            ledger.move_deployment(
+                &name(project),
+                &name(to),
+                Some(String::new()),
+                &RunScope::default(),
+            );
         }
-        ledger.deployments.retain(|deployment| to.is_some() || deployment.project != project);
+        if to.is_none() {
+            let forgotten =
+                ledger.deployments.extract_if(.., |deployment| deployment.project == project);
+            ledger.moved_owners.extend(forgotten.map(|deployment| (deployment.owner(), None)));
+            let runs = ledger.runs.iter_mut().filter(|past| past.run.project == project);
+            runs.for_each(|past| past.has_work_left = false);
+        }
         deployments.iter().map(|(_, tasks)| tasks).sum()
     })?;
     Ok(count.unwrap_or(0))
@@ -140,6 +185,9 @@ impl Ledger {
     /// Migrates a ledger that has just been read, restores its secret paths and resolves symlinks.
     fn finish_loading(&mut self) {
         self.migrate();
+        for deployment in &mut self.deployments {
+            deployment.tasks.append(&mut deployment.received_tasks);
+        }
         let tasks = self.deployments.iter_mut().flat_map(|deployment| &mut deployment.tasks);
         tasks.for_each(|task| task.migrate_role());
         self.reveal_secret_paths();

@@ -129,6 +129,13 @@ impl Declaration {
     }
 }
 
+/// Returns true if the name of an environment variable suggests a credential. Its value often comes
+/// from the controller's environment, where nothing marks it as secret.
+fn is_credential_variable(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    ["PASS", "_PWD", "SECRET", "TOKEN", "_KEY", "CREDENTIAL"].iter().any(|part| name.contains(part))
+}
+
 /// Prepares to track a request. Returns `None` for a plan that records nothing.
 pub fn tracked_task(
     request: &Request,
@@ -148,11 +155,19 @@ pub fn tracked_task(
     if let Some(record) = &request.record {
         declaration.owner =
             Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });
-        let has_key = request.environment.iter().any(|(_, value)| private_keys::is_in(value));
+        let has_key = request
+            .environment
+            .iter()
+            .any(|(name, value)| private_keys::is_in(value) || is_credential_variable(name));
         declaration.has_secrets = record.secret || has_key;
         declaration.task = TaskRecord {
             name: record.name.clone(),
             role: Some(request.role.clone().unwrap_or_default()),
+            source: request
+                .source
+                .as_ref()
+                .and_then(|source| source.decode().ok())
+                .unwrap_or_default(),
             place: record.place.clone(),
             invocation_digest: record.identity.clone(),
             hides_diff: secrets.hides_diff(),

@@ -6,21 +6,25 @@
 use super::HostPruner;
 use super::handlers::Notifications;
 use super::search::LedgerOrphans;
+use crate::apply::maintenance::record::{MachineRecord, RecordPart};
 use crate::apply::run::Run;
 use crate::apply::run::destroy::DestroyScope;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::options::PruneSettings;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
-use host::ledger::SkippedTasks;
+use host::ledger::{Inspection, SkippedTasks};
 use host::unstable::covers_orphan;
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
+use language::files::checkout::repository_root;
+use language::files::project::Project;
 use language::locks::read;
 use plan::event::Event;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 impl Run {
     /// Returns true if this run is for [`Run::destroy`].
@@ -44,6 +48,10 @@ impl Run {
                 return Ok(());
             };
             let waves = self.waves_in_reverse(destroy, playbooks)?;
+            self.note_playbooks(playbooks);
+            if playbooks.is_empty() {
+                self.enter_project_directory()?;
+            }
             for host in waves.iter().flatten() {
                 self.fleet.check_variable_files(host)?;
                 if self.allows_lockout(&HostScope::of_host(&self.fleet, host))? {
@@ -72,6 +80,58 @@ impl Run {
         })
     }
 
+    /// Loads the variables beside the playbook that the project is named after, which may protect
+    /// resources. The playbook itself need not exist.
+    pub(crate) fn enter_project_directory(&self) -> Result<()> {
+        let (Some(project), Ok(current)) = (&self.options.project, std::env::current_dir()) else {
+            return Ok(());
+        };
+        let root = repository_root(&current).unwrap_or(&current);
+        let starts = project.match_indices('/').map(|(slash, _)| slash + 1).chain([0]);
+        let mut candidates = starts.map(|start| root.join(&project[start..]));
+        let playbook =
+            candidates.find(|path| Project::of(std::slice::from_ref(path)).name == *project);
+        match playbook.as_deref().and_then(|path| path.parent()) {
+            Some(directory) => self.fleet.enter_playbook_dir(directory, self.templates.vault()),
+            None => Ok(()),
+        }
+    }
+
+    /// Lists the project's resources that this destroy cannot reach through one part of a record.
+    pub(super) fn list_unreachable_resources(
+        &self,
+        record: &MachineRecord,
+        part: &RecordPart,
+        inspection: &Inspection,
+    ) {
+        let Some(destroy) = &self.options.destroy else { return };
+        let (host, project) = (&record.host, self.options.project.as_deref());
+        if !part.summary.part.keeps_records && record.has_used(project, &part.user) {
+            destroy.is_incomplete.store(true, Ordering::Relaxed);
+            destroy.leftovers.add(host, format!("anything that tasks created as {} is kept: that user has no home directory for a ledger", part.user));
+        }
+        for (playbook, other) in &inspection.handed_over {
+            destroy.leftovers.add(
+                host,
+                format!(
+                    "the resources of {playbook} are kept: the project {other} declares them too"
+                ),
+            );
+        }
+        let scope = self.scope_on(host);
+        for (owner, inventory) in &inspection.inventories {
+            if owner.host == *host
+                && Some(&*owner.project) == project
+                && !scope.covers_inventory(inventory)
+            {
+                destroy.leftovers.add(
+                    host,
+                    format!("the resources of the inventory {} are kept", inventory.join(", ")),
+                );
+            }
+        }
+    }
+
     /// Removes a host's resources, and returns what its ledgers listed before that.
     async fn destroy_host(
         &self,
@@ -92,6 +152,7 @@ impl Run {
         let mut pruner =
             HostPruner { run: self, options, host, notifications, warnings, kept: IndexMap::new() };
         pruner.remove_all(&ledgers).await;
+        pruner.report_planned_removals();
         for (reason, labels) in &pruner.kept {
             let (labels, count) = pruner.format_labels(labels);
             let verb = if count == 1 { "is kept" } else { "are kept" };

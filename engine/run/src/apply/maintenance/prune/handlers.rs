@@ -20,6 +20,8 @@ pub(super) struct Notifications {
     /// The batches that have run, each with the step that flushes its handlers.
     batches: Vec<(Arc<Batch>, Arc<Step>)>,
     batches_by_host: HashMap<String, Vec<usize>>,
+    /// True while a play is running. Its next flush then runs the handlers.
+    pub(super) is_in_play: bool,
     /// The notified names, by the index of the batch and then by host.
     notified: Mutex<BTreeMap<usize, IndexMap<String, IndexSet<String>>>>,
 }
@@ -27,7 +29,7 @@ pub(super) struct Notifications {
 impl Notifications {
     /// Takes the run's finished batches and indexes them by host.
     pub(super) fn of(run: &Run) -> Notifications {
-        let batches = std::mem::take(&mut *lock(&run.finished_batches));
+        let batches = std::mem::take(&mut *lock(&run.pruning.finished_batches));
         let mut batches_by_host: HashMap<String, Vec<usize>> = HashMap::default();
         for (index, (batch, _)) in batches.iter().enumerate() {
             batch
@@ -36,7 +38,21 @@ impl Notifications {
                 .iter()
                 .for_each(|host| batches_by_host.entry(host.clone()).or_default().push(index));
         }
-        Notifications { batches, batches_by_host, notified: Mutex::default() }
+        Notifications { batches, batches_by_host, is_in_play: false, notified: Mutex::default() }
+    }
+
+    /// Prepares to notify the handlers of a running batch, if the host has a `flush` ahead of it.
+    pub(super) fn in_play(
+        host: &str,
+        batch: &Arc<Batch>,
+        flush: Option<&Arc<Step>>,
+    ) -> Notifications {
+        Notifications {
+            batches: flush.map(|flush| (batch.clone(), flush.clone())).into_iter().collect(),
+            batches_by_host: flush.map(|_| (host.to_owned(), vec![0])).into_iter().collect(),
+            is_in_play: true,
+            notified: Mutex::default(),
+        }
     }
 
     /// Returns the host's batch that defines a handler. Prefers the play that notified it, but that
@@ -97,6 +113,15 @@ impl Notifications {
                 continue;
             }
             match self.find_handler_batch(run, host, handler) {
+                Some(index) if self.is_in_play => {
+                    let handlers = self.batches[index].0.handlers_notified_by(run, name);
+                    run.progress.notify(host, name, &handlers, true);
+                }
+                None if self.is_in_play => {
+                    let mut orphan = orphan.clone();
+                    orphan.handlers = vec![handler.clone()];
+                    run.pruning.with_host(host, |state| state.unnotified.push(orphan));
+                }
                 Some(index) => {
                     lock(&self.notified).entry(index).or_default().entry(host.to_owned()).or_default().insert(name.clone());
                 }

@@ -1,6 +1,7 @@
 //! Collects a host's orphans (resources that are no longer declared) from the ledgers of all users
 //! that the project has used there.
 
+use crate::apply::maintenance::record::MachineRecord;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
@@ -73,10 +74,11 @@ impl Run {
         report: &RunReport,
         warnings: &GroupedWarnings,
     ) -> Result<Vec<LedgerOrphans>> {
-        let mut ledgers = self.inspect_ledgers(host, report, warnings).await?;
-        // Root is last, because it may remove the other users and the directories that contain
-        // their files.
-        ledgers.sort_by_key(|(_, inspection)| (inspection.user == "root", inspection.user.clone()));
+        let record = self.read_record(host).await?;
+        let report = &mut report.clone();
+        report.scope.former_inventories = self.scope_on(host).former_inventories;
+        let ledgers = self.inspect_ledgers(&record, report).await?;
+        record.warn_about_unread_parts(warnings);
         // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
         // ledger with another agent.
         let inspected_logins: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
@@ -136,82 +138,44 @@ impl Run {
         Ok(results)
     }
 
-    /// Compares the run's report with the ledger of each user that the project has used on a host.
+    /// Compares the run's report with each part of a host's record. Fails if a part that the project
+    /// has used cannot be read.
     async fn inspect_ledgers(
         &self,
-        host: &str,
+        record: &MachineRecord,
         report: &RunReport,
-        warnings: &GroupedWarnings,
     ) -> Result<Vec<(Login, Inspection)>> {
-        let (connection, user) = self.connection_and_user(host)?;
-        let mut logins = self.remotes.agent_targets(host);
-        // The login user and the `become` user may also have ledgers, regardless of which users the
-        // plays ran as.
-        let connection = logins.first().map_or(connection, |(connection, _)| connection.clone());
-        logins.extend([None, user].map(|user| (connection.clone(), user)));
-        let query = Query::Inspect(report.clone());
+        let (project, query) = (self.options.project.as_deref(), Query::Inspect(report.clone()));
         let mut ledgers: Vec<(Login, Inspection)> = Vec::new();
-        for login in logins {
-            if !ledgers.iter().any(|(existing, inspection)| {
-                *existing == login
-                    || login.1.as_ref().is_some_and(|user| user.user == inspection.user)
-            }) {
-                let inspection: Inspection = self.query_ledger(&login, &query).await?;
-                if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) {
-                    ledgers.push((login, inspection));
-                }
+        for part in &record.parts {
+            let mut inspection: Inspection = self.query_ledger(&part.login, &query).await?;
+            self.pruning.with_host(&record.host, |state| {
+                inspection.orphans.retain(|orphan| !state.removed.contains(orphan.id()))
+            });
+            if self.is_destroy() {
+                self.list_unreachable_resources(record, part, &inspection);
+            } else if record.is_other_operator(project, part) {
+                // With `~` in a path, or a crontab, the same task manages a resource for each login.
+                inspection.orphans.retain(|orphan| {
+                    let whole = orphan.id().whole();
+                    let is_personal = whole
+                        .path()
+                        .map_or(orphan.id().part.is_some(), |path| part.is_in_home(&path));
+                    !is_personal
+                        || !self
+                            .records
+                            .ledger_usage
+                            .has_run_as_login(&record.host, &orphan.task.name)
+                });
             }
+            ledgers.push((part.login.clone(), inspection));
         }
-        let mut users: BTreeSet<String> =
-            ledgers.iter().flat_map(|(_, inspection)| inspection.users.clone()).collect();
-        // A destroy must read the ledger of every `become` user that the project has used.
-        let mut required = if self.is_destroy() { users.clone() } else { BTreeSet::new() };
-        // These ledgers hold this run's own declarations, which may protect an orphan in another
-        // ledger.
-        required.extend(report.users.iter().cloned());
-        users.extend(report.users.iter().cloned());
-        users.extend(
-            ledgers
-                .iter()
-                .all(|(_, inspection)| inspection.root_has_ledger)
-                .then(|| "root".to_owned()),
-        );
-        // If no other ledger has the project, only root's can show that there is nothing to do.
-        // The implicit `localhost` is exempt, because its root serves unrelated projects.
-        if self.is_destroy()
-            && language::locks::read(&self.fleet.inventory).hosts.contains_key(host)
-            && ledgers.iter().all(|(_, inspection)| inspection.managed_count == 0)
-        {
-            required.insert("root".to_owned());
-        }
-        let mut tried_users = BTreeSet::new();
-        while let Some(user) = users.pop_first() {
-            if !tried_users.insert(user.clone())
-                || ledgers.iter().any(|(_, inspection)| inspection.user == user)
-            {
-                continue;
-            }
-            let login = self.login_as(&connection, &user)?;
-            match self.query_ledger::<Inspection>(&login, &query).await {
-                Ok(inspection)
-                    if ledgers.iter().all(|(_, existing)| existing.user != inspection.user) =>
-                {
-                    users.extend(inspection.users.iter().cloned());
-                    if self.is_destroy() {
-                        required.extend(inspection.users.iter().cloned());
-                    }
-                    ledgers.push((login, inspection));
-                }
-                Ok(_) => {}
-                Err(error) if error.kind == Kind::NoUser => {}
-                Err(error) if required.contains(&user) => return Err(error),
-                Err(error) => warnings.add_with_hints(
-                    host,
-                    format!("the ledger of {user} could not be read: {}", error.summary),
-                    error.hints,
-                ),
-            }
-        }
-        Ok(ledgers)
+        // If no other part has the project, only an unread one can show that there is nothing to do.
+        let needs_all = self.is_destroy()
+            && ledgers.iter().all(|(_, inspection)| inspection.managed_count == 0);
+        let needed = record.unread.iter().find(|part| {
+            needs_all || record.has_used(project, &part.user) || report.users.contains(&part.user)
+        });
+        needed.map_or(Ok(ledgers), |part| Err(part.error.clone()))
     }
 }

@@ -6,7 +6,7 @@ use language::locks::lock;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::sync::{Mutex, OnceLock};
 use std::thread::JoinHandle;
 
@@ -14,6 +14,7 @@ use std::thread::JoinHandle;
 #[derive(Default)]
 pub struct CommitLookup {
     id: Option<String>,
+    root: PathBuf,
     status: Mutex<Option<JoinHandle<Option<Status>>>>,
     commit: OnceLock<Option<Commit>>,
 }
@@ -36,9 +37,20 @@ impl CommitLookup {
         };
         CommitLookup {
             id: Some(id),
+            root: root.clone(),
             status: Mutex::new(Some(std::thread::spawn(move || git_status(&root)))),
             commit: OnceLock::new(),
         }
+    }
+
+    /// Returns true if the checkout is known to lack this commit. A shallow clone cannot tell.
+    pub(crate) fn lacks(&self, commit: &Commit) -> bool {
+        let Some(head) = self.id.as_deref().filter(|head| **head != commit.id) else {
+            return false;
+        };
+        is_ancestor(&self.root, &commit.id, head) != Some(true)
+            && git(&self.root, &["rev-parse", "--is-shallow-repository"])
+                .is_some_and(|output| output.stdout.trim_ascii() == b"false")
     }
 
     /// Returns the commit. An untracked file makes the work tree dirty only if the run has read it,
@@ -65,25 +77,44 @@ impl CommitLookup {
     }
 }
 
+/// Runs git in a directory. Returns `None` if it cannot be started.
+fn git(directory: &Path, arguments: &[&str]) -> Option<Output> {
+    Command::new("git").args(arguments).current_dir(directory).stdin(Stdio::null()).output().ok()
+}
+
+/// Returns whether one commit is in the history of another, or `None` if git does not know them.
+pub(crate) fn is_ancestor(directory: &Path, ancestor: &str, descendant: &str) -> Option<bool> {
+    // The IDs come from hosts, and must not be taken for options.
+    if !ancestor.chars().chain(descendant.chars()).all(|c| c.is_ascii_hexdigit()) {
+        return None;
+    }
+    let code =
+        git(directory, &["merge-base", "--is-ancestor", ancestor, descendant])?.status.code()?;
+    (code <= 1).then_some(code == 0)
+}
+
+/// Returns true if any commit in the checkout's history has this path.
+pub(super) fn was_ever_tracked(root: &Path, path: &str) -> bool {
+    git(root, &["--literal-pathspecs", "rev-list", "-1", "HEAD", "--", path])
+        .is_some_and(|output| !output.stdout.is_empty())
+}
+
 /// Runs `git status` in a repository. Returns `None` if git fails.
 fn git_status(root: &Path) -> Option<Status> {
-    let mut git = Command::new("git");
-    git.args([
-        "--no-optional-locks",
-        "-c",
-        "core.fsmonitor=false",
-        "status",
-        "--porcelain",
-        "-z",
-        "--no-renames",
-        "--untracked-files=normal",
-    ]);
-    let output = git
-        .current_dir(root)
-        .stdin(Stdio::null())
-        .output()
-        .ok()
-        .filter(|output| output.status.success());
+    let output = git(
+        root,
+        &[
+            "--no-optional-locks",
+            "-c",
+            "core.fsmonitor=false",
+            "status",
+            "--porcelain",
+            "-z",
+            "--no-renames",
+            "--untracked-files=normal",
+        ],
+    );
+    let output = output.filter(|output| output.status.success());
     let Some(output) = output else {
         tracing::debug!(root = %root.display(), "git status failed, so it is unknown whether the work tree is dirty");
         return None;

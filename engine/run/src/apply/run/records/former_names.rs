@@ -9,14 +9,13 @@ use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
 use host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
-use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use plan::UndeclaredResources;
 use protocol::hash_map::HashMap;
-use protocol::ledger::{Ledger, OwnerOverlap, TaskOwner};
+use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::wire::Completion;
-use remote::unstable::SentRequest;
+use remote::unstable::{SentRequest, take_task_owners};
 use std::collections::HashSet;
 use std::sync::Mutex;
 
@@ -38,46 +37,6 @@ impl FormerNames {
     pub(crate) fn for_host(&self, host: &str) -> Vec<TaskOwner> {
         lock(&self.names_by_host).get(host).cloned().unwrap_or_default()
     }
-}
-
-/// Renames a host in these in-memory ledgers if it has been renamed in the inventory. Returns the
-/// former name and when it was last used.
-pub(crate) fn apply_host_rename(
-    ledgers: &mut [&mut Ledger],
-    host: &str,
-    inventory: &Inventory,
-) -> Option<(String, String)> {
-    let (name, last_used) = former_host_name(ledgers, host, inventory)?;
-    for ledger in ledgers {
-        let run_hosts =
-            ledger.runs.iter_mut().flat_map(|run| &mut run.hosts).map(|entry| &mut entry.host);
-        let recorded_hosts = ledger.tasks.iter_mut().map(|task| &mut task.host).chain(run_hosts);
-        recorded_hosts.filter(|entry| **entry == name).for_each(|entry| host.clone_into(entry));
-    }
-    Some((name, last_used))
-}
-
-/// Returns a host's former name in its ledgers and when it was last used, or `None` if there is no
-/// unambiguous one.
-fn former_host_name(
-    ledgers: &[&mut Ledger],
-    host: &str,
-    inventory: &Inventory,
-) -> Option<(String, String)> {
-    let ledgers = || ledgers.iter();
-    let run_hosts = ledgers().flat_map(|ledger| &ledger.runs).flat_map(|run| {
-        run.hosts.iter().map(|host_run| (host_run.host.as_str(), run.began.as_str()))
-    });
-    let task_hosts =
-        ledgers().flat_map(|ledger| &ledger.tasks).map(|task| (task.host.as_str(), ""));
-    let mut names: Vec<(&str, &str)> = run_hosts.chain(task_hosts).collect();
-    if names.iter().any(|(name, _)| *name == host) {
-        return None;
-    }
-    names.retain(|(name, _)| !inventory.hosts.contains_key(*name));
-    let last = names.iter().max_by_key(|(_, started_at)| *started_at)?;
-    // If there are several former names, the host could be any of them.
-    names.iter().all(|(name, _)| name == &last.0).then(|| (last.0.to_owned(), last.1.to_owned()))
 }
 
 /// Outstanding queries for undeclared resources, whose answers do not affect what is recorded on
@@ -119,7 +78,21 @@ impl Run {
                 self.record_inspections(&host, &ledger_inspections, self.mode.is_apply()).await;
             }
             self.records.former_names.rename_warnings.emit(self);
+            self.warn_if_checkout_is_outdated();
         })
+    }
+
+    fn warn_if_checkout_is_outdated(&self) {
+        for commit in self.last_commits().iter().filter(|commit| self.commit.lacks(commit)) {
+            let warning = Diagnostic::input(format!(
+                "this checkout is older than the last apply, or on another branch: it lacks commit {commit}"
+            ));
+            self.warn(
+                warning
+                    .note("applying it reverts the changes of that commit")
+                    .hint("unless that is intended, update the checkout and apply it"),
+            );
+        }
     }
 
     /// Returns the resources that remain on hosts although they are no longer declared.
@@ -141,6 +114,10 @@ impl Run {
     /// A former name is the name that the host or project had in a ledger before it was renamed. A
     /// run is complete if all of the project's tasks for the host ran.
     async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<SentRequest>> {
+        let owners = take_task_owners(&self.remotes, host).await;
+        if let Some(owners) = &owners {
+            self.find_former_inventories(host, &owners.inventories);
+        }
         let report = self
             .run_report(host)
             .filter(|_| matches!(self.progress.exit_reason(host), None | Some(HostExit::Ended)))?;
@@ -153,21 +130,27 @@ impl Run {
                 .for_each(|host_run| host_run.complete &= self.options.prune.is_none());
             self.query_running_agents(host, &Query::Inspect(report)).await
         };
-        let has_no_former_name = async || {
-            self.remotes
-                .take_task_owners(host)
-                .await
-                .is_some_and(|names| !names.iter().any(|name| self.may_be_former_name(host, name)))
-        };
-        if !is_complete(&report) || has_no_former_name().await {
+        if owners.is_some_and(|owners| {
+            !is_complete(&report)
+                || !owners.names.iter().any(|name| self.may_be_former_name(host, name))
+        }) {
             return Some(inspect(report).await);
         }
         let permit = self.limits.forks.acquire().await;
+        let may_take_over = is_complete(&report);
         let mut ledger_inspections = await_inspections(host, inspect(report).await).await;
+        let inventories: Vec<_> = ledger_inspections
+            .iter()
+            .flat_map(|inspection| inspection.inventories.clone())
+            .collect();
+        if self.find_former_inventories(host, &inventories) {
+            ledger_inspections =
+                await_inspections(host, inspect(self.run_report(host)?).await).await;
+        }
         let former_names = ledger_inspections
             .iter()
             .flat_map(|inspection| &inspection.similar_deployments)
-            .filter(|candidate| self.is_confirmed_former_name(host, candidate));
+            .filter(|candidate| may_take_over && self.is_confirmed_former_name(host, candidate));
         let former_names: Vec<TaskOwner> =
             former_names.map(|candidate| candidate.name.clone()).collect();
         if !former_names.is_empty() {

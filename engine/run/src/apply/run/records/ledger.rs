@@ -8,7 +8,6 @@ use host::ledger::Query;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::event::Counts;
-use playbook::short_name;
 use protocol::ledger;
 use protocol::ledger::HostRun;
 use protocol::messages::{AppliedPlanRecord, RunIdentity};
@@ -21,11 +20,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
 /// task name and the file name, and from the line if the task is unnamed.
-pub(crate) fn stable_task_id(host: &str, name: &str, module: &str, location: &str) -> String {
+pub(crate) fn stable_task_id(host: &str, name: &str, is_named: bool, location: &str) -> String {
     let (file, line) = location.rsplit_once(':').unwrap_or((location, ""));
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
-    let name_without_role = name.rsplit(" : ").next().unwrap_or(name);
-    let line = if short_name(name_without_role) == short_name(module) { line } else { "" };
+    let line = if is_named { "" } else { line };
     format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
 }
 
@@ -260,12 +258,10 @@ impl Run {
     /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.
     pub(crate) fn ledger_run(&self) -> Option<ledger::Run> {
         let mut run = self.ledger_run_without_hosts()?;
-        run.hosts = self
-            .progress
-            .counts()
-            .into_iter()
-            .map(|(host, counts, host_exit)| self.host_run(host, counts, host_exit))
-            .collect();
+        let in_plays = self.progress.counts().into_iter().map(|(host, ..)| host);
+        let hosts: IndexSet<String> =
+            in_plays.chain(self.records.ledger_usage.delegates()).collect();
+        run.hosts = hosts.iter().filter_map(|host| self.host_run(host)).collect();
         Some(run)
     }
 
@@ -273,12 +269,7 @@ impl Run {
     /// memory quadratic in the number of hosts.
     pub(crate) fn ledger_run_for_host(&self, host: &str) -> Option<ledger::Run> {
         let mut run = self.ledger_run_without_hosts()?;
-        run.hosts = self
-            .progress
-            .counts_of(host)
-            .into_iter()
-            .map(|(counts, host_exit)| self.host_run(host.to_owned(), counts, host_exit))
-            .collect();
+        run.hosts.extend(self.host_run(host));
         Some(run)
     }
 
@@ -301,24 +292,30 @@ impl Run {
 
     /// Builds a host's part of the run's ledger entry: its counts, its former names, and whether
     /// the whole project was applied to it.
-    fn host_run(&self, host: String, counts: Counts, host_exit: Option<HostExit>) -> HostRun {
+    fn host_run(&self, host: &str) -> Option<HostRun> {
+        let received = self.records.ledger_usage.received_changes(host);
+        let (counts, host_exit) = self
+            .progress
+            .counts_of(host)
+            .or_else(|| received.map(|_| (Counts::default(), None)))?;
+        let received = received.unwrap_or(0);
         let incomplete_count =
             counts.failed + counts.unreachable + counts.undecided + counts.rescued;
         let complete = self.options.is_whole_project
-            && (self.is_destroy() || self.records.ledger_usage.has_play(&host))
+            && (self.is_destroy() || self.records.ledger_usage.has_play(host))
             && !self.records.partial_plays.has_unknown_tasks()
             && !self.is_stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
             && incomplete_count == 0;
-        let formerly = self.records.former_names.for_host(&host);
-        HostRun {
-            host,
-            ok: counts.ok,
-            changed: counts.changed,
+        let formerly = self.records.former_names.for_host(host);
+        Some(HostRun {
+            host: host.to_owned(),
+            ok: counts.ok + received,
+            changed: counts.changed + received,
             failed: counts.failed + counts.unreachable,
             complete,
             formerly,
-        }
+        })
     }
 
     /// Returns true if the run completed all requested work.
@@ -331,57 +328,14 @@ impl Run {
                 .all(|(_, _, host_exit)| matches!(host_exit, None | Some(HostExit::Ended)))
     }
 
-    /// Renames a project in the hosts' ledgers, or removes it if `new_name` is `None`. Returns the
-    /// number of its tasks on each host, summed over the login user and the `become` user.
-    pub fn rename_project<'a>(
-        &'a self,
-        hosts: &'a [String],
-        project: &'a str,
-        new_name: Option<&'a str>,
-    ) -> BoxFuture<'a, Vec<(String, language::diagnostic::Result<usize>)>> {
-        Box::pin(async move {
-            let rename_on_host = async |host: &String| {
-                let rename = async {
-                    let (connection, user) = self.connection_and_user(host)?;
-                    let _permit = self.limits.forks.acquire().await;
-                    let count =
-                        self.remotes.rename_project(&connection, None, project, new_name).await?;
-                    // Also rename what plays did as root, even if the command line does not enable
-                    // `become`.
-                    let Some(become_user) =
-                        user.clone().or_else(|| self.configured_become_user(host).ok())
-                    else {
-                        return Ok(count);
-                    };
-                    match self
-                        .remotes
-                        .rename_project(&connection, Some(&become_user), project, new_name)
-                        .await
-                    {
-                        Ok(become_count) => Ok(count + become_count),
-                        Err(error) if user.is_some() => Err(error),
-                        Err(error) => {
-                            if self.remotes.ledger(&connection, None).await?.roots {
-                                if count == 0 {
-                                    return Err(error);
-                                }
-                                let summary = format!("root's ledger was not updated on {host}");
-                                self.warn(Diagnostic::input(summary).note(error.summary));
-                            }
-                            Ok(count)
-                        }
-                    }
-                };
-                (host.clone(), rename.await)
-            };
-            futures::future::join_all(hosts.iter().map(rename_on_host)).await
-        })
-    }
-
     /// Sends a host's agents what they need to record the run.
-    async fn send_report(&self, host: &str) {
+    async fn send_report(&self, host: &str, is_complete: bool) {
         let Some(mut report) = self.run_report(host) else { return };
         report.commit = self.commit.get();
+        report.is_interrupted |= self.progress.exit_reason(host) == Some(HostExit::Stale);
+        report.scope.is_complete_everywhere = is_complete && self.options.is_whole_project;
+        report.scope.due_removals =
+            self.pruning.with_host(host, |state| std::mem::take(&mut state.due));
         report.recording = self.undo_recording(host);
         self.records.ledger_usage.add_irreversible(host, &mut report);
         let query = Query::Finish(report);
@@ -392,6 +346,15 @@ impl Run {
             || !self.is_stopped() && exit != Some(HostExit::Unreachable)
         {
             self.remotes.restart_ended_agents(host).await;
+        }
+        // A run can fail before its first module. A remote host is not contacted only to record that.
+        if exit == Some(HostExit::Failed)
+            && self.remotes.agent_targets(host).is_empty()
+            && let Ok((connection, _)) = self.connection_and_user(host)
+            && matches!(connection.kind, transport::ConnectionKind::Local)
+            && let Err(error) = self.query_ledger::<()>(&(connection, None), &query).await
+        {
+            tracing::debug!(host, error = error.summary, "the failed run is not recorded");
         }
         // Agents answer in order, so the reply to `RecordRunEnd` covers these too.
         drop(self.query_running_agents(host, &query).await);
@@ -404,7 +367,7 @@ impl Run {
             self.clear_remaining_handlers().await;
             let Some(run) = self.ledger_run() else { return };
             futures::future::join_all(
-                run.hosts.iter().map(|host_run| self.send_report(&host_run.host)),
+                run.hosts.iter().map(|host_run| self.send_report(&host_run.host, is_complete)),
             )
             .await;
             for warning in self.remotes.record_run_end(&run, is_complete).await {

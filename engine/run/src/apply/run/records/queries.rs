@@ -26,7 +26,12 @@ pub(crate) struct LedgerUsage(Mutex<HashMap<String, HostUsage>>);
 #[derive(Default)]
 struct HostUsage {
     logins: Vec<Login>,
+    /// The names of the tasks that ran without `become`.
+    login_tasks: BTreeSet<String>,
     delegated_tasks: BTreeSet<String>,
+    delegates: BTreeSet<String>,
+    /// The number of changes made by tasks that were delegated to this host; `None` without such tasks.
+    received_changes: Option<usize>,
     plays: BTreeSet<String>,
     /// The tasks that an undo cannot revert, each with the reason.
     irreversible: IndexSet<(String, String)>,
@@ -48,8 +53,12 @@ impl LedgerUsage {
     pub(crate) fn record_task(&self, host: &str, task: &str, target: &Target) {
         let mut hosts = lock(&self.0);
         let Some(usage) = hosts.get_mut(host) else { return };
+        if target.user.is_none() && !usage.login_tasks.contains(task) {
+            usage.login_tasks.insert(task.to_owned());
+        }
         if target.connection.host != host {
             usage.delegated_tasks.insert(task.to_owned());
+            usage.delegates.insert(target.connection.host.clone());
         } else if !usage
             .logins
             .iter()
@@ -57,6 +66,31 @@ impl LedgerUsage {
         {
             usage.logins.push((target.connection.clone(), target.user.clone()));
         }
+    }
+
+    /// Returns true if a task of this name has run on the host without `become`.
+    pub(crate) fn has_run_as_login(&self, host: &str, task: &str) -> bool {
+        lock(&self.0).get(host).is_some_and(|usage| usage.login_tasks.contains(task))
+    }
+
+    /// Records that another host's task has run on `delegate`.
+    pub(crate) fn record_received_task(&self, delegate: &str, has_changed: bool) {
+        let mut hosts = lock(&self.0);
+        *hosts.entry(delegate.to_owned()).or_default().received_changes.get_or_insert(0) +=
+            usize::from(has_changed);
+    }
+
+    pub(super) fn received_changes(&self, host: &str) -> Option<usize> {
+        lock(&self.0).get(host)?.received_changes
+    }
+
+    /// Returns the hosts that have received tasks.
+    pub(super) fn delegates(&self) -> BTreeSet<String> {
+        lock(&self.0)
+            .iter()
+            .filter(|(_, usage)| usage.received_changes.is_some())
+            .map(|(host, _)| host.clone())
+            .collect()
     }
 
     pub(crate) fn record_irreversible(&self, host: &str, task: String, reason: String) {
@@ -104,9 +138,23 @@ pub(crate) async fn await_inspections(host: &str, pending: Vec<SentRequest>) -> 
 }
 
 impl Run {
+    /// Returns the host whose record a task belongs to: the machine that it changes. A delegate
+    /// outside the inventory has no record that other commands could find.
+    pub(crate) fn recording_host<'a>(&self, host: &str, target: &'a Target) -> Option<&'a str> {
+        let machine = target.connection.host.as_str();
+        (machine == host
+            || language::locks::read(&self.fleet.inventory).hosts.contains_key(machine))
+        .then_some(machine)
+    }
+
     /// Returns the report of this run on one host, or `None` if the run is not recorded there.
     pub(crate) fn run_report(&self, host: &str) -> Option<RunReport> {
         let mut report = RunReport::of(self.ledger_run_for_host(host)?);
+        *report.scope = self.scope_on(host);
+        if self.progress.counts_of(host).is_none() {
+            // The host is only a delegate.
+            return Some(report);
+        }
         let mut skipped = self.progress.declared_tasks(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
         let omitted_plays = self.records.partial_plays.add_skipped_tasks(host, &mut skipped);
@@ -119,10 +167,23 @@ impl Run {
                 .collect();
             report.delegated_tasks.clone_from(&usage.delegated_tasks);
             report.plays.clone_from(&usage.plays);
+            report.scope.delegates.clone_from(&usage.delegates);
             // These plays still exist, so their pending handlers must be kept.
             report.plays.extend(omitted_plays);
             report.has_several_connections =
                 usage.logins.iter().any(|(connection, _)| *connection != usage.logins[0].0);
+            if report.has_several_connections {
+                let unescalated = usage.logins.iter().filter(|(_, user)| user.is_none());
+                report.scope.logins = unescalated
+                    .filter_map(|(connection, _)| match &connection.kind {
+                        ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+                            ssh.user.clone()
+                        }
+                        ConnectionKind::Bus(bus) => Some(bus.user.clone()),
+                        _ => None,
+                    })
+                    .collect();
+            }
         }
         Some(report)
     }

@@ -15,7 +15,7 @@ const MIN_LITERAL_CHARS: usize = 3;
 /// The project's tasks that a run saw for a host but did not run. They are still treated as
 /// declared.
 #[derive(Debug, Clone, Default)]
-pub struct DeclaredTasks(pub(super) SkippedTasks);
+pub struct DeclaredTasks(pub(crate) SkippedTasks);
 
 impl DeclaredTasks {
     /// Adds a skipped task.
@@ -54,8 +54,21 @@ impl DeclaredTasks {
         self.0.may_contain_task(name, location)
     }
 
+    /// Adds a task that is still to run. If it has a literal `name` argument, the only unit that it
+    /// can declare has that name.
+    pub(crate) fn add_upcoming_unit_task(&mut self, task: &Task) {
+        let Some(name) = argument(task, &["name"]).filter(|name| !name.contains('{')) else {
+            return self.add_unrendered_task(task);
+        };
+        for target in [format!("*/{name}"), format!("*/{name}.*")] {
+            let mut skipped = SkippedTask::default();
+            skipped.target = Some(target);
+            self.0.add(skipped);
+        }
+    }
+
     /// Adds a task whose name was never rendered.
-    pub(super) fn add_unrendered_task(&mut self, task: &Task) {
+    pub(crate) fn add_unrendered_task(&mut self, task: &Task) {
         let (name, location) = unrendered_name_and_location(task);
         self.record_skipped(task, name, &location);
     }

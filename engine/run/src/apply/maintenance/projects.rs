@@ -1,0 +1,101 @@
+//! `engine project`: changes who owns resources in the hosts' records, and nothing else.
+
+use super::record::MachineRecord;
+use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use futures::future::{BoxFuture, join_all};
+use host::ledger::Query;
+use host::unstable::Adoption;
+use indexmap::IndexMap;
+use language::diagnostic::Result;
+use protocol::change::ResourcePattern;
+use protocol::ledger::TaskOwner;
+use std::collections::BTreeMap;
+
+/// The kind and name of resources, by an opaque key.
+pub type Adoptable = BTreeMap<String, String>;
+
+impl Run {
+    /// Renames a project in the hosts' ledgers, or removes it if `new_name` is `None`. Returns the
+    /// number of its tasks on each host, summed over all users.
+    pub fn rename_project<'a>(
+        &'a self,
+        hosts: &'a [String],
+        project: &'a str,
+        new_name: Option<&'a str>,
+    ) -> BoxFuture<'a, Vec<(String, Result<usize>)>> {
+        let rename = move |host: &'a String| async move {
+            (host.clone(), self.rename_on_host(host, project, new_name).await)
+        };
+        Box::pin(join_all(hosts.iter().map(rename)))
+    }
+
+    async fn rename_on_host(
+        &self,
+        host: &str,
+        project: &str,
+        new_name: Option<&str>,
+    ) -> Result<usize> {
+        let mut count = 0;
+        for part in self.read_project_record(host, project).await?.parts {
+            let (connection, user) = &part.login;
+            let _permit = self.limits.forks.acquire().await;
+            count +=
+                self.remotes.rename_project(connection, user.as_ref(), project, new_name).await?;
+        }
+        Ok(count)
+    }
+
+    /// Reads a host's record, and fails if a part that may have the project cannot be read.
+    async fn read_project_record(&self, host: &str, project: &str) -> Result<MachineRecord> {
+        let record = self.read_record(host).await?;
+        let is_found = record.deployments(Some(project)).next().is_some();
+        if let Some(part) = record
+            .unread
+            .iter()
+            .find(|part| !is_found || record.has_used(Some(project), &part.user))
+        {
+            return Err(part.error.clone());
+        }
+        let warnings = GroupedWarnings::default();
+        record.warn_about_unread_parts(&warnings);
+        warnings.emit(self);
+        Ok(record)
+    }
+
+    /// Lists the matching resources that the project manages on each host and did not create. With
+    /// `reviewed`, makes the project the owner of those resources.
+    #[doc(hidden)]
+    pub fn adopt<'a>(
+        &'a self,
+        hosts: &'a [String],
+        patterns: &'a [ResourcePattern],
+        reviewed: Option<&'a IndexMap<String, Adoptable>>,
+    ) -> BoxFuture<'a, Vec<Result<Adoptable>>> {
+        let adopt = |host: &'a String| {
+            self.adopt_on_host(host, patterns, reviewed.and_then(|all| all.get(host)))
+        };
+        Box::pin(join_all(hosts.iter().map(adopt)))
+    }
+
+    async fn adopt_on_host(
+        &self,
+        host: &str,
+        patterns: &[ResourcePattern],
+        reviewed: Option<&Adoptable>,
+    ) -> Result<Adoptable> {
+        let project = self.options.project.clone().unwrap_or_default();
+        let record = self.read_project_record(host, &project).await?;
+        let query = Query::Adopt(Box::new(Adoption {
+            owner: TaskOwner { project, host: record.recorded_name },
+            scope: self.scope_on(host),
+            patterns: patterns.to_vec(),
+            reviewed: reviewed.map(|resources| resources.keys().cloned().collect()),
+        }));
+        let mut resources = Adoptable::new();
+        for part in &record.parts {
+            resources.extend(self.query_ledger::<Adoptable>(&part.login, &query).await?);
+        }
+        Ok(resources)
+    }
+}

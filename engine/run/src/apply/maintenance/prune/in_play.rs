@@ -1,0 +1,223 @@
+//! Removes orphans within their play and wave, before its handlers and health checks.
+//!
+//! The tasks that are still to run count as skipped, so anything that resembles them waits. So do
+//! accounts, directories, packages and the like while any task can still declare them, since they
+//! cannot be created again without loss. `Run::prune` removes the rest, and reports what is kept.
+
+use super::HostPruner;
+use super::handlers::Notifications;
+use crate::apply::play::prune_points::{self, PrunePoint};
+use crate::apply::run::Run;
+use crate::apply::run::batch::Batch;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::records::skipped::DeclaredTasks;
+use crate::graph::{Step, StepKind};
+use futures::future::BoxFuture;
+use host::ledger::{Orphan, RunReport};
+use host::unstable::Stage;
+use indexmap::IndexMap;
+use language::locks::lock;
+use protocol::model::kind::Kind;
+use std::sync::Arc;
+
+/// A host's position in the run, and what lies ahead of it.
+struct Outlook {
+    point: PrunePoint,
+    stage: Stage,
+    /// The rest of this play, starting with the current step.
+    in_play: Vec<Arc<Step>>,
+    /// The steps of the later plays that select the host.
+    later: Vec<Arc<Step>>,
+    /// True if every task that may still run, or count as skipped, is known.
+    is_known: bool,
+    /// True if no task of this play can still declare a resource.
+    is_play_declared: bool,
+    /// True if no task of any play can.
+    is_all_declared: bool,
+    has_waves: bool,
+}
+
+/// Returns true if a step may declare a resource on its own host.
+fn may_declare(step: &Arc<Step>) -> bool {
+    let module = step.module();
+    let declares_nothing = modules::registry::is_read_only(module)
+        || playbook::controller_actions::traits(module).declares_nothing
+        || !crate::apply::module::rules::needs_plan(module)
+        || step.context.innermost_keyword("delegate_to").is_some();
+    step.is_include() || step.task().is_some() && !declares_nothing
+}
+
+impl Outlook {
+    fn new(run: &Run, batch: &Batch, step: Option<&Step>, host: &str) -> Option<Outlook> {
+        let (point, in_play) = match step {
+            Some(step) => {
+                let outline = lock(&batch.outline);
+                let steps = outline.steps_of(host);
+                let index = steps.iter().position(|entry| entry.step.id == step.id)?;
+                (
+                    prune_points::before(batch, step)?,
+                    steps[index..].iter().map(|entry| entry.step.clone()).collect(),
+                )
+            }
+            None => (PrunePoint::EndOfBatch, Vec::new()),
+        };
+        let (mut later, mut has_other_plays) = (Vec::new(), false);
+        for play in lock(&run.upcoming_plays).iter() {
+            let mut steps = play.outline.steps_of(host).into_iter().map(|entry| entry.step.clone());
+            // A play without hosts may get them from `group_by`.
+            if play.hosts.is_empty() || play.hosts.iter().any(|other| other == host) {
+                later.extend(steps);
+            } else {
+                has_other_plays |= steps.any(|step| may_declare(&step));
+            }
+        }
+        let is_play_declared = !in_play.iter().any(may_declare);
+        Some(Outlook {
+            point,
+            stage: run.records.source.stage(host)?,
+            is_known: !has_other_plays
+                && !in_play.iter().chain(&later).any(|step| step.is_include()),
+            is_play_declared,
+            is_all_declared: is_play_declared && !has_other_plays && !later.iter().any(may_declare),
+            has_waves: batch.instance.batch.len() < batch.instance.all_hosts.len(),
+            in_play,
+            later,
+        })
+    }
+
+    /// Returns false if it is too early to prune, or if the end of the run is just as good.
+    fn should_prune(&self, batch: &Batch, has_notifications: bool) -> bool {
+        let mut in_stage =
+            self.in_play.iter().take_while(|step| !matches!(step.kind, StepKind::Flush(_)));
+        let has_tasks_left =
+            self.in_play.iter().chain(&self.later).any(|step| step.task().is_some());
+        match self.point {
+            PrunePoint::Check => {
+                // A `stat` may only prepare a command that still needs the old files.
+                let traits = |step: &Arc<Step>| playbook::controller_actions::traits(step.module());
+                let is_health_check =
+                    self.in_play.first().is_some_and(|step| traits(step).is_health_check);
+                let may_migrate = |step: &Arc<Step>| {
+                    traits(step).runs_command
+                        && prune_points::before(batch, step).is_none()
+                        && step.context.innermost_keyword("delegate_to").is_none()
+                };
+                !in_stage.any(|step| may_declare(step) || !is_health_check && may_migrate(step))
+            }
+            PrunePoint::UnitStart => !in_stage.any(|step| step.is_include()),
+            PrunePoint::Handlers => self.has_waves || has_tasks_left || has_notifications,
+            PrunePoint::EndOfBatch => self.has_waves || has_tasks_left,
+        }
+    }
+
+    fn add_upcoming_tasks(&self, report: &mut RunReport) {
+        let mut tasks = DeclaredTasks(std::mem::take(&mut report.skipped));
+        for step in self.in_play.iter().chain(&self.later) {
+            match step.task() {
+                Some(task)
+                    if step.module() == "systemd_unit" && self.point == PrunePoint::UnitStart =>
+                {
+                    tasks.add_upcoming_unit_task(task)
+                }
+                Some(task) => tasks.add_unrendered_task(task),
+                None => {}
+            }
+        }
+        report.skipped = tasks.0;
+    }
+
+    /// Returns true if an orphan is to be removed now. `is_notified` is true if one of its handlers
+    /// is about to run.
+    fn is_due(&self, orphan: &Orphan, is_notified: bool) -> bool {
+        let has_passed = orphan.stage().is_some_and(|stage| {
+            stage.play == self.stage.play
+                && (stage.flushes <= self.stage.flushes || self.is_play_declared)
+        });
+        if self.point == PrunePoint::UnitStart {
+            return has_passed && orphan.is_unit();
+        }
+        let is_file = orphan.id().part.is_some()
+            || matches!(Kind::of(orphan.kind()), Kind::File | Kind::Link);
+        let is_urgent = orphan.is_unit()
+            || is_file && !orphan.is_companion && (self.has_waves || !orphan.handlers.is_empty());
+        self.is_all_declared || is_urgent && (has_passed || self.is_known && is_notified)
+    }
+}
+
+impl Run {
+    /// Makes plays remove their orphans, if the run prunes.
+    pub(crate) fn enable_pruning_in_plays(&self) {
+        // The plans of the first release have no paths, and allow removals only after the last play.
+        let has_paths = self.rules.reviewed_plan.get().is_none_or(|guard| {
+            guard
+                .saved_plan()
+                .plays
+                .iter()
+                .flat_map(|play| &play.tasks)
+                .any(|task| !task.path.is_empty())
+        });
+        if self.options.prune.is_some() && has_paths {
+            self.pruning.in_play.get_or_init(|| prune_in_play);
+        }
+    }
+}
+
+fn prune_in_play<'a>(
+    run: &'a Run,
+    batch: &'a Arc<Batch>,
+    step: Option<&'a Step>,
+    host: &'a str,
+) -> BoxFuture<'a, ()> {
+    Box::pin(async move {
+        let finished_play = run.pruning.with_host(host, |state| state.finished_play.clone());
+        if finished_play == run.records.source.stage(host).map(|stage| stage.play)
+            || run.progress.has_failed(host)
+            || run.progress.exit_reason(host).is_some()
+        {
+            return;
+        }
+        if let Some(outlook) = Outlook::new(run, batch, step, host)
+            && outlook.should_prune(batch, run.progress.any_notified(host))
+        {
+            prune_due_orphans(run, batch, host, &outlook).await;
+        }
+    })
+}
+
+async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &Outlook) {
+    let Some((options, mut report)) = run.options.prune.as_ref().zip(run.run_report(host)) else {
+        return;
+    };
+    if report.run.hosts.iter().any(|host_run| !host_run.complete) {
+        return;
+    }
+    outlook.add_upcoming_tasks(&mut report);
+    // The end of the run reads the ledgers again, and reports any problem with them.
+    let Ok(mut ledgers) = run.orphans_in_ledgers(host, &report, &GroupedWarnings::default()).await
+    else {
+        return;
+    };
+    if outlook.is_play_declared {
+        run.pruning.with_host(host, |state| state.finished_play = Some(outlook.stage.play.clone()));
+    }
+    let is_notified = |orphan: &Orphan| {
+        orphan.handlers.iter().any(|(_, name)| run.progress.is_pending(host, name))
+    };
+    for ledger in &mut ledgers {
+        ledger.orphans.retain(|orphan| {
+            orphan.retention.as_ref().is_none_or(|kept| kept.reason.is_empty())
+                && outlook.is_due(orphan, is_notified(orphan))
+        });
+    }
+    let count: usize = ledgers.iter().map(|ledger| ledger.orphans.len()).sum();
+    tracing::debug!(host, point = ?outlook.point, count, "pruning within the play");
+    if count > 0 {
+        let flush = outlook.in_play.iter().find(|step| matches!(step.kind, StepKind::Flush(_)));
+        let (notifications, warnings) =
+            (&Notifications::in_play(host, batch, flush), &GroupedWarnings::default());
+        HostPruner { run, options, host, notifications, warnings, kept: IndexMap::new() }
+            .remove_all(&ledgers)
+            .await;
+        warnings.emit(run);
+    }
+}

@@ -1,0 +1,158 @@
+//! Finds the hosts that match their records, and still are not in the intended state.
+
+use super::record::MachineRecord;
+use crate::apply::run::records::commit::is_ancestor;
+use host::ledger::Commit;
+use host::unstable::{Generation, InventoryId, RunOutcome};
+use indexmap::{IndexMap, IndexSet};
+use serde::Serialize;
+use std::collections::{HashMap, HashSet};
+use std::path::Path;
+
+/// Something that earlier runs have left to do on a host.
+#[derive(Debug, Serialize)]
+pub struct WorkLeft {
+    /// The host.
+    pub host: String,
+    /// The kind of work.
+    pub kind: WorkKind,
+    /// A description.
+    pub message: String,
+}
+
+/// Why work is left.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WorkKind {
+    /// A run has failed, was interrupted or was rolled back.
+    UnfinishedRun,
+    /// A resource that was to be pruned still exists.
+    Removal,
+    /// Other hosts have a newer commit.
+    OlderCommit,
+}
+
+/// The runs of one host by project, oldest first.
+type ProjectRuns<'a> = IndexMap<&'a str, Vec<&'a Generation>>;
+
+/// Groups a host's runs by project. If a project has runs with `inventory`, its others are left out.
+fn runs_by_project<'a>(record: &'a MachineRecord, inventory: &InventoryId) -> ProjectRuns<'a> {
+    let mut projects = ProjectRuns::new();
+    for run in record.generations() {
+        projects.entry(&run.project).or_default().push(run);
+    }
+    for runs in
+        projects.values_mut().filter(|runs| runs.iter().any(|run| run.inventory == *inventory))
+    {
+        runs.retain(|run| run.inventory == *inventory);
+    }
+    projects
+}
+
+pub(super) fn is_whole_success(run: &Generation) -> bool {
+    run.outcome == RunOutcome::Succeeded && !run.omits_tasks && !run.is_undo
+}
+
+/// Describes each project whose last run on a host did not succeed.
+pub(super) fn unfinished_runs(
+    record: &MachineRecord,
+    project: Option<&str>,
+    inventory: &InventoryId,
+) -> Vec<WorkLeft> {
+    let is_selected = |name: &str| project.is_none_or(|project| project == name);
+    // The run that did the work may have reached only some of the users that the failed run had.
+    let copies = || {
+        record
+            .summaries()
+            .flat_map(|part| &part.generations)
+            .filter(|run| run.host == record.recorded_name)
+    };
+    let finished: HashSet<&String> =
+        copies().filter(|run| !run.has_work_left).map(|run| &run.id).collect();
+    let mut messages = IndexSet::new();
+    for (name, runs) in
+        runs_by_project(record, inventory).iter().filter(|(name, _)| is_selected(name))
+    {
+        let mut since_success = runs.iter().rev().take_while(|run| !is_whole_success(run));
+        let Some(run) = since_success.find(|run| !finished.contains(&run.id)) else { continue };
+        let command = if run.is_undo {
+            "undo"
+        } else if run.is_destroy {
+            "destroy"
+        } else {
+            "apply"
+        };
+        let outcome =
+            if copies().any(|copy| copy.id == run.id && copy.outcome == RunOutcome::RolledBack) {
+                "failed and was rolled back"
+            } else if run.outcome == RunOutcome::Interrupted {
+                "did not finish"
+            } else {
+                "failed"
+            };
+        messages.insert(format!("the {command} of {name} at {} {outcome}", run.began));
+    }
+    for owner in record.summaries().flat_map(|part| &part.unended) {
+        if owner.host == record.recorded_name && is_selected(&owner.project) {
+            messages.insert(format!(
+                "an apply of {} did not finish, or is still running",
+                owner.project
+            ));
+        }
+    }
+    let describe =
+        |message| WorkLeft { host: record.host.clone(), kind: WorkKind::UnfinishedRun, message };
+    messages.into_iter().map(describe).collect()
+}
+
+/// Describes each host that has a project at an older commit than another host.
+pub(super) fn older_commits(
+    records: &[&MachineRecord],
+    project: Option<&str>,
+    inventory: &InventoryId,
+) -> Vec<WorkLeft> {
+    let mut projects: IndexMap<&str, Vec<(&str, &Commit, &String)>> = IndexMap::new();
+    for record in records {
+        let all = runs_by_project(record, inventory);
+        for (name, runs) in
+            all.iter().filter(|(name, _)| project.is_none_or(|project| project == **name))
+        {
+            // A playbook that imports this one has applied it too.
+            let importing = all.values().flatten().filter(|run| run.playbooks.contains(*name));
+            let last = importing
+                .chain(runs)
+                .filter(|run| is_whole_success(run))
+                .max_by_key(|run| &run.began);
+            if let Some(run) = last.filter(|run| !run.is_destroy)
+                && let Some(commit) = &run.commit
+            {
+                projects.entry(name).or_default().push((&run.began, commit, &record.host));
+            }
+        }
+    }
+    let mut work = Vec::new();
+    for (name, mut hosts) in projects {
+        hosts.sort_by_key(|(began, ..)| *began);
+        // The commit that was applied last is the newest, unless git knows better.
+        let mut ancestry: HashMap<(&str, &str), bool> = HashMap::new();
+        let mut newest = hosts[0].1;
+        for (_, commit, _) in hosts.iter().copied() {
+            let is_older = || is_ancestor(Path::new("."), &commit.id, &newest.id) == Some(true);
+            if commit.id != newest.id
+                && !*ancestry.entry((&commit.id, &newest.id)).or_insert_with(is_older)
+            {
+                newest = commit;
+            }
+        }
+        work.extend(hosts.iter().filter(|(_, commit, _)| commit.id != newest.id).map(
+            |(_, commit, host)| WorkLeft {
+                host: (*host).clone(),
+                kind: WorkKind::OlderCommit,
+                message: format!(
+                    "{name} is at the older commit {commit}; other hosts have {newest}"
+                ),
+            },
+        ));
+    }
+    work
+}

@@ -1,0 +1,261 @@
+//! The repository, inventory and playbook files that a run's tasks come from. Together they decide
+//! which records on a machine belong to the run.
+
+use super::commit::was_ever_tracked;
+use crate::apply::run::{PlayOccurrence, Run};
+use host::unstable::{InventoryId, RunScope, Stage, TaskSource};
+use indexmap::{IndexMap, IndexSet};
+use language::files::checkout::repository_root;
+use language::files::project::Project;
+use language::locks::{lock, read};
+use playbook::{Item, Play, short_name};
+use protocol::hash_map::HashMap;
+use protocol::ledger::TaskOwner;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock};
+
+/// Represents any list of hosts on the command line.
+const HOST_LIST: &str = "(host list)";
+
+/// Where a run's tasks come from.
+#[derive(Default)]
+pub(crate) struct RunSource {
+    playbooks: OnceLock<Playbooks>,
+    /// The directory that inventory paths are relative to, and the inventory.
+    inventory: OnceLock<(PathBuf, InventoryId)>,
+    former_inventories: Mutex<HashMap<String, BTreeSet<InventoryId>>>,
+    position: Mutex<Position>,
+}
+
+#[derive(Default)]
+struct Playbooks {
+    directory: Option<PathBuf>,
+    /// The files whose plays other projects may share.
+    shared: BTreeSet<String>,
+    plays: Vec<PlaySource>,
+}
+
+struct PlaySource {
+    play: Arc<Play>,
+    /// Identifies the play across runs.
+    key: String,
+    shared_file: Option<String>,
+}
+
+#[derive(Default)]
+struct Position {
+    play_index: usize,
+    flushes_by_host: HashMap<String, usize>,
+}
+
+fn resolve(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
+}
+
+/// Returns true if a play may pass arguments to the playbooks that are imported after it.
+fn sets_variables(play: &Play) -> bool {
+    play.pre_tasks.iter().chain(&play.tasks).chain(&play.post_tasks).any(|item| {
+        matches!(item, Item::Task(task) if matches!(short_name(&task.action.module), "set_fact" | "include_vars" | "add_host"))
+    })
+}
+
+impl RunSource {
+    /// Stores the run's playbooks and their plays.
+    pub(crate) fn set_playbooks(
+        &self,
+        project: Option<&str>,
+        paths: &[PathBuf],
+        plays: Vec<PlayOccurrence>,
+    ) {
+        // A name that the user has chosen is meant to keep projects apart.
+        let may_share = project == Some(Project::of(paths).name.as_str());
+        let name_of = |path: &PathBuf| Project::of(std::slice::from_ref(path)).name;
+        let mut playbooks = Playbooks {
+            directory: paths.first().and_then(|path| Some(resolve(path).parent()?.to_owned())),
+            shared: paths.iter().filter(|_| may_share).map(name_of).collect(),
+            plays: Vec::new(),
+        };
+        let (mut counts, mut has_set_variables) = (HashMap::<String, usize>::default(), false);
+        for PlayOccurrence { play, imports, .. } in plays {
+            // With other arguments, the same file deploys something else.
+            let has_arguments =
+                imports.iter().any(|import| has_set_variables || !import.vars.is_empty());
+            has_set_variables |= imports.is_empty() && sets_variables(&play);
+            let shared_file = (may_share && !has_arguments).then(|| name_of(&play.path));
+            playbooks.shared.extend(shared_file.clone());
+            let file = play.path.file_name().unwrap_or_default().to_string_lossy();
+            let label =
+                format!("{file}\n{}", play.name.as_ref().unwrap_or(&play.hosts).raw_value());
+            let count = counts.entry(label.clone()).or_default();
+            *count += 1;
+            let key = format!("{:.12x}", Sha256::digest(format!("{label}\n{count}")));
+            playbooks.plays.push(PlaySource { play, key, shared_file });
+        }
+        self.playbooks.get_or_init(|| playbooks);
+    }
+
+    fn play_sources(&self) -> &[PlaySource] {
+        self.playbooks.get().map_or(&[], |playbooks| &playbooks.plays)
+    }
+
+    pub(crate) fn plays(&self) -> impl Iterator<Item = &Arc<Play>> {
+        self.play_sources().iter().map(|source| &source.play)
+    }
+
+    pub(crate) fn begin_play(&self, play_index: usize) {
+        *lock(&self.position) = Position { play_index, ..Position::default() };
+    }
+
+    pub(crate) fn count_flush(&self, host: &str) {
+        *lock(&self.position).flushes_by_host.entry(host.to_owned()).or_default() += 1;
+    }
+
+    /// Returns a host's position in the run.
+    pub(crate) fn stage(&self, host: &str) -> Option<Stage> {
+        let position = lock(&self.position);
+        let play = self.play_sources().get(position.play_index)?.key.clone();
+        Some(Stage { play, flushes: position.flushes_by_host.get(host).copied().unwrap_or(0) })
+    }
+}
+
+impl Run {
+    fn inventory_root_and_id(&self) -> &(PathBuf, InventoryId) {
+        self.records.source.inventory.get_or_init(|| {
+            let playbooks = self.records.source.playbooks.get();
+            let directory = playbooks.and_then(|playbooks| playbooks.directory.clone());
+            let directory = directory.unwrap_or_else(|| resolve(Path::new(".")));
+            let root = repository_root(&directory).unwrap_or(&directory).to_owned();
+            let describe = |source: &PathBuf| {
+                if inventory::is_host_list(&source.to_string_lossy()) {
+                    return HOST_LIST.to_owned();
+                }
+                // Two inventories may link to one script, and differ in the variables beside it.
+                let source = Path::new(".").join(source);
+                let path =
+                    match source.parent().zip(source.file_name()).filter(|_| !source.is_dir()) {
+                        Some((directory, name)) => resolve(directory).join(name),
+                        None => resolve(&source),
+                    };
+                path.strip_prefix(&root).unwrap_or(&path).display().to_string()
+            };
+            let sources: BTreeSet<String> =
+                read(&self.fleet.inventory).sources.iter().map(describe).collect();
+            (root, sources.into_iter().collect())
+        })
+    }
+
+    pub(crate) fn inventory_id(&self) -> &InventoryId {
+        &self.inventory_root_and_id().1
+    }
+
+    /// Returns true if tags, `--target` or `--start-at-task` leave out tasks.
+    fn selects_tasks(&self) -> bool {
+        let selection = &self.compiler.selection;
+        !selection.skip.is_empty()
+            || selection.only.iter().any(|tag| tag != "all")
+            || self.options.start_at.is_some()
+            || !self.options.targets.is_empty()
+    }
+
+    /// Returns the source of the task that `host` is running, for the record of `machine`.
+    pub(crate) fn task_source(&self, host: &str, machine: &str) -> TaskSource {
+        let source = &self.records.source;
+        let play = source.play_sources().get(lock(&source.position).play_index);
+        TaskSource {
+            inventory: self.inventory_id().clone(),
+            playbook: play.and_then(|play| play.shared_file.clone()),
+            // Such a run may have fewer flushes.
+            stage: source.stage(host).filter(|_| !self.selects_tasks()),
+            delegator: (host != machine).then(|| host.to_owned()),
+        }
+    }
+
+    /// Returns what this run is responsible for on a host.
+    pub(crate) fn scope_on(&self, host: &str) -> RunScope {
+        let source = &self.records.source;
+        let has_play = self.is_destroy() || self.records.ledger_usage.has_play(host);
+        RunScope {
+            inventory: self.inventory_id().clone(),
+            former_inventories: lock(&source.former_inventories)
+                .get(host)
+                .cloned()
+                .unwrap_or_default(),
+            playbooks: source
+                .playbooks
+                .get()
+                .map(|playbooks| playbooks.shared.clone())
+                .unwrap_or_default(),
+            omits_tasks: self.selects_tasks() || !has_play,
+            is_destroy: self.is_destroy(),
+            elapsed: self.records.started.elapsed(),
+            ..RunScope::default()
+        }
+    }
+
+    /// Finds the inventories in a host's records that are this run's under another path. Returns
+    /// true if any of them is new.
+    pub(crate) fn find_former_inventories(
+        &self,
+        host: &str,
+        recorded: &[(TaskOwner, InventoryId)],
+    ) -> bool {
+        let (root, current) = self.inventory_root_and_id();
+        let mut by_project: IndexMap<&String, IndexSet<&InventoryId>> = IndexMap::new();
+        let playbooks = self.scope_on(host).playbooks;
+        for (owner, inventory) in recorded {
+            let project = self.options.project.as_ref().unwrap_or(&owner.project);
+            let is_related = owner.project == *project
+                || playbooks.contains(&owner.project)
+                || self.options.former_project_names.contains(&owner.project);
+            if is_related
+                && (owner.host == host
+                    || !read(&self.fleet.inventory).hosts.contains_key(&owner.host))
+            {
+                by_project.entry(project).or_default().insert(inventory);
+            }
+        }
+        let mut has_found_any = false;
+        for inventories in by_project.values() {
+            for other in inventories.iter().filter(|other| **other != current) {
+                if is_former_inventory(root, current, other, inventories.len() == 1) {
+                    tracing::debug!(
+                        host,
+                        ?other,
+                        "the inventory has another path in the host's records"
+                    );
+                    let mut former = lock(&self.records.source.former_inventories);
+                    has_found_any |=
+                        former.entry(host.to_owned()).or_default().insert((*other).clone());
+                }
+            }
+        }
+        has_found_any
+    }
+}
+
+/// Returns true if `other` is the inventory `current` before it was moved or extended. Less evidence
+/// is needed if it `is_only_one` that the project has on the host.
+fn is_former_inventory(
+    root: &Path,
+    current: &[String],
+    other: &[String],
+    is_only_one: bool,
+) -> bool {
+    let is_missing = |source: &String| !root.join(source).exists();
+    if !is_only_one {
+        let is_deleted = |source: &String| {
+            source == HOST_LIST || is_missing(source) && was_ever_tracked(root, source)
+        };
+        return other.iter().any(is_deleted)
+            && other.iter().all(|source| is_deleted(source) || current.contains(source));
+    }
+    let contains = |outer: &[String], inner: &[String]| {
+        inner.iter().all(|source| {
+            is_missing(source)
+                || outer.iter().any(|parent| root.join(source).starts_with(root.join(parent)))
+        })
+    };
+    contains(current, other) || contains(other, current)
+}

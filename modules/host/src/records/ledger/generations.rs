@@ -1,0 +1,332 @@
+//! Records each run as a generation of the machine's record: its tasks, its changes of ownership
+//! and its outcome.
+
+use super::final_state::{RunActivity, positions_by_task};
+use super::model::{Commit, Deployment, Ledger, RecordedRun, TaskStatus};
+use super::queries::RunReport;
+use super::replay::ModuleRegistry;
+use super::source::{InventoryId, RunScope};
+use super::tracker::Declaration;
+use super::undo::UndoRecording;
+use super::{ownership, undo};
+use crate::Host;
+use crate::state_files::store;
+use protocol::ledger::{HostRun, TaskOwner};
+use protocol::model::resource::ResourceId;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::PathBuf;
+
+/// How many runs of each project the history keeps.
+const MAX_RUNS_PER_PROJECT: usize = 100;
+
+/// How a run has ended on a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RunOutcome {
+    /// It did all that it was asked to do.
+    Succeeded,
+    /// A task failed or was refused.
+    Failed,
+    /// It was stopped or killed.
+    Interrupted,
+    /// The lockout guard or `revert_after` reverted some of its changes.
+    RolledBack,
+}
+
+impl RunOutcome {
+    pub(super) fn of(report: &RunReport) -> RunOutcome {
+        if report.run.hosts.iter().all(|host_run| host_run.failed == 0) {
+            return if report.is_interrupted {
+                RunOutcome::Interrupted
+            } else {
+                RunOutcome::Succeeded
+            };
+        }
+        let rollback_age = store::state_file_path(store::LAST_ROLLBACK_FILE)
+            .and_then(|marker| std::fs::metadata(marker).ok()?.modified().ok()?.elapsed().ok());
+        if !is_undo(report) && rollback_age.is_some_and(|age| age < report.scope.elapsed) {
+            RunOutcome::RolledBack
+        } else {
+            RunOutcome::Failed
+        }
+    }
+}
+
+fn is_undo(report: &RunReport) -> bool {
+    report.recording.as_ref().is_some_and(UndoRecording::is_undo)
+}
+
+/// A recorded run on one inventory host.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Generation {
+    /// The run's ID.
+    pub id: String,
+    /// Its project.
+    pub project: String,
+    /// The inventory host.
+    pub host: String,
+    /// Its start time in RFC 3339 format.
+    pub began: String,
+    /// The repository clone, if the project is named only after a directory.
+    pub clone_id: Option<String>,
+    /// Its inventory.
+    pub inventory: InventoryId,
+    /// The playbook files whose plays it shares with other projects.
+    pub playbooks: BTreeSet<String>,
+    /// The commit that it applied.
+    pub commit: Option<Commit>,
+    /// How it ended.
+    pub outcome: RunOutcome,
+    /// True if a task reported a change.
+    pub has_changed: bool,
+    /// True if it selected only some of the host's tasks.
+    pub omits_tasks: bool,
+    /// True for an undo.
+    pub is_undo: bool,
+    /// True for a destroy.
+    pub is_destroy: bool,
+    /// True if it did not succeed, and no later run in this ledger has made up for that.
+    pub has_work_left: bool,
+}
+
+impl RecordedRun {
+    pub(super) fn belongs_to(&self, owner: &TaskOwner) -> bool {
+        self.run.project == owner.project && self.run.hosts.iter().any(|run| run.host == owner.host)
+    }
+
+    pub(super) fn generations(&self) -> impl Iterator<Item = Generation> {
+        self.run.hosts.iter().map(|host_run| {
+            let by_counts =
+                if host_run.failed > 0 { RunOutcome::Failed } else { RunOutcome::Succeeded };
+            Generation {
+                id: self.run.id.clone(),
+                project: self.run.project.clone(),
+                host: host_run.host.clone(),
+                began: self.run.began.clone(),
+                clone_id: self.run.clone.clone(),
+                inventory: self.inventory.clone(),
+                playbooks: self.playbooks.clone(),
+                commit: self.commit.clone(),
+                outcome: self.outcome.unwrap_or(by_counts),
+                has_changed: host_run.changed > 0,
+                omits_tasks: self.omits_tasks,
+                is_undo: self.is_undo,
+                is_destroy: self.is_destroy,
+                has_work_left: self.has_work_left,
+            }
+        })
+    }
+}
+
+/// A run to record.
+pub(super) struct EndedRun<'a> {
+    pub(super) report: &'a RunReport,
+    pub(super) declarations: &'a [Declaration],
+    /// The orphans that were removed, or that will never be.
+    pub(super) handled_orphans: &'a [(TaskOwner, ResourceId)],
+    /// The undo directories of the runs that it has reverted.
+    pub(super) reverted: &'a [PathBuf],
+    pub(super) outcome: RunOutcome,
+    /// `None` if the run ended earlier, so that the host may have changed since.
+    pub(super) modules: Option<ModuleRegistry<'a>>,
+}
+
+impl Ledger {
+    /// Returns the commit that a project was last applied from.
+    pub(super) fn last_commit(&self, owner: &TaskOwner, scope: &RunScope) -> Option<&Commit> {
+        self.last_run(owner, scope)?.commit.as_ref()
+    }
+
+    fn last_run(&self, owner: &TaskOwner, scope: &RunScope) -> Option<&RecordedRun> {
+        self.runs
+            .iter()
+            .rfind(|past| past.belongs_to(owner) && scope.covers_inventory(&past.inventory))
+    }
+
+    /// Records a run's tasks, the final state of their resources, and its outcome.
+    pub(super) fn record_run(&mut self, host: &mut Host, ended: &EndedRun<'_>) {
+        let report = ended.report;
+        self.take_over(report);
+        let declared_before = self.declared_digests(&report.run.project);
+        let own = report
+            .run
+            .hosts
+            .first()
+            .map(|run| self.find_or_add_deployment(&report.run.project, &run.host));
+        let undo_directory = report
+            .recording
+            .as_ref()
+            .and_then(|recording| undo::run_directory(&recording.owner, &recording.run))
+            .filter(|directory| directory.exists());
+        let before = own
+            .zip(undo_directory)
+            .map(|(index, directory)| (directory, self.deployments[index].clone()));
+        self.record_tasks(host, ended);
+        if let Some(deployment) = own.map(|index| &mut self.deployments[index]) {
+            if !ended.reverted.is_empty()
+                && let Err(why) =
+                    ownership::restore(host, deployment, ended.reverted, &report.run.id)
+            {
+                store::queue_notice(format!("restored resources may not be pruned again: {why}"));
+            }
+            if let Some((directory, before)) = before
+                && let Err(why) = ownership::save(&directory, before, deployment)
+            {
+                store::queue_notice(format!("the undo data of this run is incomplete: {why}"));
+            }
+            if is_destroyed(deployment, ended) {
+                deployment.playbooks.clear();
+                self.moved_owners.push((deployment.owner(), None));
+            }
+        }
+        self.remove_unused_deployments();
+        let has_other_tasks = declared_before != self.declared_digests(&report.run.project);
+        self.add_generation(ended, has_other_tasks);
+    }
+
+    /// Returns the host name and the digest of each task that has resources.
+    fn declared_digests(&self, project: &str) -> HashSet<(String, String)> {
+        let deployments =
+            self.deployments.iter().filter(|deployment| deployment.project == project);
+        deployments
+            .flat_map(|deployment| {
+                deployment
+                    .declared_tasks()
+                    .filter(|task| !task.claims.is_empty())
+                    .map(|task| (deployment.host.clone(), task.invocation_digest.clone()))
+            })
+            .collect()
+    }
+
+    fn record_tasks(&mut self, host: &mut Host, ended: &EndedRun<'_>) {
+        let EndedRun { report, declarations, outcome, modules, .. } = *ended;
+        let changed_tasks = report.run.hosts.iter().map(|host_run| host_run.changed).sum();
+        let activity = RunActivity::new(declarations, changed_tasks, modules.is_none());
+        // A rollback may have restored them. Those that are really gone are forgotten below.
+        let handled = if outcome == RunOutcome::RolledBack { &[] } else { ended.handled_orphans };
+        for (index, positions) in self.merge(report, declarations) {
+            let deployment = &mut self.deployments[index];
+            let positions = positions_by_task(deployment, &positions);
+            let own = handled.iter().filter(|(owner, _)| deployment.belongs_to(owner));
+            let own: Vec<&ResourceId> = own.map(|(_, id)| id).collect();
+            forget_undeclared(deployment, &own);
+            for orphan in &report.scope.due_removals {
+                if let Some(entry) = deployment.resources.get_mut(&orphan.id) {
+                    entry.is_removal_due = true;
+                }
+            }
+            let is_complete =
+                report.run.hosts.iter().any(|run| run.host == deployment.host && run.complete);
+            let edited = activity.record_state(host, deployment, is_complete);
+            if let Some(modules) = modules.filter(|_| outcome == RunOutcome::Succeeded) {
+                activity.record_baselines(host, modules, deployment, &positions, &edited);
+            }
+        }
+        // An earlier owner of a port or a container cannot see that it is gone.
+        let named: Vec<&ResourceId> =
+            handled.iter().map(|(_, id)| id).filter(|id| id.is_named()).collect();
+        self.deployments.iter_mut().for_each(|other| forget_undeclared(other, &named));
+    }
+
+    fn remove_unused_deployments(&mut self) {
+        let tasks = self.deployments.iter().flat_map(|deployment| &deployment.tasks);
+        let playbooks: BTreeSet<String> =
+            tasks.filter_map(|task| task.source.playbook.clone()).collect();
+        self.deployments.retain(|deployment| {
+            let Deployment { users, former_users, logins, delegated_tasks, .. } = deployment;
+            !deployment.tasks.is_empty()
+                || [users, former_users, logins, delegated_tasks].iter().any(|set| !set.is_empty())
+                || !deployment.playbooks.is_disjoint(&playbooks)
+        });
+    }
+
+    /// Adds the run to the history, unless it has only confirmed the last generation.
+    fn add_generation(&mut self, ended: &EndedRun<'_>, has_other_tasks: bool) {
+        let RunReport { run, scope, commit, .. } = ended.report;
+        let has_succeeded = ended.outcome == RunOutcome::Succeeded;
+        let has_completed_work = has_succeeded && self.complete_earlier_runs(ended.report);
+        let is_significant = |host_run: &HostRun| {
+            let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
+            let is_new_commit = |last: &RecordedRun| {
+                last.commit != *commit || last.omits_tasks && !scope.omits_tasks
+            };
+            !has_succeeded
+                || host_run.changed + host_run.failed > 0
+                || commit.is_some() && self.last_run(&owner, scope).is_some_and(is_new_commit)
+        };
+        if !(has_other_tasks || has_completed_work || run.hosts.iter().any(is_significant)) {
+            return;
+        }
+        // Another agent of this user may have recorded it.
+        self.runs.retain(|past| past.run.id != run.id || past.run.hosts != run.hosts);
+        self.runs.push(RecordedRun {
+            run: run.clone(),
+            commit: commit.clone(),
+            is_undo: is_undo(ended.report),
+            is_destroy: scope.is_destroy,
+            outcome: Some(ended.outcome),
+            has_work_left: !has_succeeded,
+            omits_tasks: scope.omits_tasks,
+            inventory: scope.inventory.clone(),
+            playbooks: scope.playbooks.clone(),
+        });
+        self.trim_history();
+    }
+
+    /// Marks the unsuccessful runs whose work a successful run has done. Returns true if there are any.
+    fn complete_earlier_runs(&mut self, report: &RunReport) -> bool {
+        let RunReport { run, scope, .. } = report;
+        let mut has_completed_any = false;
+        for past in self.runs.iter_mut().filter(|past| past.has_work_left) {
+            let is_same_host =
+                past.run.hosts.iter().any(|a| run.hosts.iter().any(|b| a.host == b.host));
+            let is_same_project =
+                past.run.project == run.project || scope.playbooks.contains(&past.run.project);
+            let covers_tasks =
+                if is_undo(report) { past.is_undo } else { !scope.omits_tasks || past.omits_tasks };
+            if is_same_host
+                && is_same_project
+                && covers_tasks
+                && scope.covers_inventory(&past.inventory)
+            {
+                (past.has_work_left, has_completed_any) = (false, true);
+            }
+        }
+        has_completed_any
+    }
+
+    /// Keeps only the latest `MAX_RUNS_PER_PROJECT` runs of each project.
+    fn trim_history(&mut self) {
+        let mut counts: HashMap<String, usize> = HashMap::new();
+        self.runs.reverse();
+        self.runs.retain(|recorded| {
+            let count = counts.entry(recorded.run.project.clone()).or_default();
+            *count += 1;
+            *count <= MAX_RUNS_PER_PROJECT
+        });
+        self.runs.reverse();
+    }
+}
+
+/// Forgets resources, except those that a task has declared again after their removal.
+fn forget_undeclared(deployment: &mut Deployment, ids: &[&ResourceId]) {
+    if ids.is_empty() {
+        return;
+    }
+    let mut ids: HashSet<ResourceId> = ids.iter().copied().cloned().collect();
+    let remaining =
+        deployment.tasks.iter().filter(|task| !matches!(task.status, TaskStatus::Dropped(_)));
+    for claim in remaining.flat_map(|task| &task.claims) {
+        ids.remove(&claim.id);
+    }
+    deployment.forget(&ids);
+}
+
+/// Returns true if a destroy has left no role or inventory that uses the deployment.
+fn is_destroyed(deployment: &Deployment, ended: &EndedRun<'_>) -> bool {
+    let RunReport { run, scope, .. } = ended.report;
+    scope.is_destroy
+        && run.hosts.iter().all(|host_run| host_run.complete)
+        && deployment.declared_tasks().next().is_none()
+}

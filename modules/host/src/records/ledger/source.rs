@@ -1,0 +1,77 @@
+//! Where a task comes from, and which recorded tasks a run is responsible for.
+
+use super::model::is_default;
+use super::prune::Orphan;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The sources of an inventory, relative to the repository if they are in it. Empty if unknown.
+pub type InventoryId = Vec<String>;
+
+/// Where a task comes from. The records of earlier releases have none of this.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TaskSource {
+    /// The inventory that it was applied with.
+    #[serde(skip_serializing_if = "is_default")]
+    pub inventory: InventoryId,
+    /// The repository and file of its play. `None` if other projects cannot share that play.
+    #[serde(skip_serializing_if = "is_default")]
+    pub playbook: Option<String>,
+    /// Its position in the run.
+    #[serde(skip_serializing_if = "is_default")]
+    pub stage: Option<Stage>,
+    /// The host that delegated it to this machine.
+    #[serde(skip_serializing_if = "is_default")]
+    pub delegator: Option<String>,
+}
+
+/// The tasks of a play between two handler flushes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Stage {
+    /// A digest that identifies the play.
+    pub play: String,
+    /// The number of earlier flushes in the play.
+    #[serde(skip_serializing_if = "is_default")]
+    pub flushes: usize,
+}
+
+/// What a run is responsible for on one host.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct RunScope {
+    /// Its inventory.
+    pub inventory: InventoryId,
+    /// The earlier locations of that inventory.
+    pub former_inventories: BTreeSet<InventoryId>,
+    /// The playbook files whose plays it shares with other projects.
+    pub playbooks: BTreeSet<String>,
+    /// True if tags, `--target` or `--start-at-task` leave out some of the host's tasks.
+    pub omits_tasks: bool,
+    /// True if every host has run every task, including those that it delegates.
+    pub is_complete_everywhere: bool,
+    /// True for `engine destroy`.
+    pub is_destroy: bool,
+    /// The users that it logged in as, if there are several.
+    pub logins: BTreeSet<String>,
+    /// The machines that the host has delegated tasks to.
+    pub delegates: BTreeSet<String>,
+    /// The orphans that it was asked to remove.
+    pub due_removals: Vec<Orphan>,
+    /// The time since it started.
+    pub elapsed: Duration,
+}
+
+/// Returns true unless both inventories are known and differ.
+pub(super) fn may_be_same_inventory(a: &[String], b: &[String]) -> bool {
+    a.is_empty() || b.is_empty() || a == b
+}
+
+impl RunScope {
+    /// Returns true if what was applied with this inventory belongs to the run.
+    pub fn covers_inventory(&self, inventory: &[String]) -> bool {
+        may_be_same_inventory(&self.inventory, inventory)
+            || self.former_inventories.contains(inventory)
+    }
+}

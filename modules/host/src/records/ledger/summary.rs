@@ -1,0 +1,139 @@
+//! Describes one user's part of a machine's record, and where the other parts are.
+
+use super::generations::Generation;
+use super::model::{Ledger, RecordedRun};
+use super::queries::Summary;
+use super::source::InventoryId;
+use crate::Host;
+use crate::accounts::parse_passwd;
+use crate::state_files::store;
+use indexmap::IndexSet;
+use protocol::ledger::TaskOwner;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+/// One user's part of a machine's record, for all projects and host names.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct PartSummary {
+    /// The user.
+    pub user: String,
+    /// The user's home directory.
+    pub home: Option<String>,
+    /// False for a user who has nowhere to keep records.
+    pub keeps_records: bool,
+    /// True if the user is not root, and root may have records.
+    pub root_has_records: bool,
+    /// The users in whose homes this user can see records.
+    pub other_users: BTreeSet<String>,
+    /// The projects and host names.
+    pub deployments: Vec<DeploymentSummary>,
+    /// The inventories that their tasks were applied with.
+    pub inventories: Vec<(TaskOwner, InventoryId)>,
+    /// The recorded runs, oldest first.
+    pub generations: Vec<Generation>,
+    /// The projects and host names that have the journal of a run which has not ended.
+    pub unended: Vec<TaskOwner>,
+}
+
+/// The users that a project has used on a host.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DeploymentSummary {
+    /// The project and the inventory host.
+    pub owner: TaskOwner,
+    /// The users that its tasks become.
+    pub users: BTreeSet<String>,
+    /// The users that its tasks used to become, and those that its plays log in as.
+    pub other_users: BTreeSet<String>,
+}
+
+impl Ledger {
+    pub(super) fn summary(&self, host: &mut Host, host_name: &str) -> Summary {
+        let commits =
+            self.runs.iter().filter_map(|past| Some((past.run.id.clone(), past.commit.clone()?)));
+        let deployments = self.deployments.iter().filter(|deployment| deployment.host == host_name);
+        Summary {
+            commits: commits.collect(),
+            users: deployments
+                .map(|deployment| (deployment.project.clone(), deployment.users.clone()))
+                .collect(),
+            undos: self
+                .runs
+                .iter()
+                .filter(|past| past.is_undo)
+                .map(|past| past.run.id.clone())
+                .collect(),
+            part: self.part_summary(host),
+        }
+    }
+
+    fn part_summary(&self, host: &mut Host) -> PartSummary {
+        let uid = rustix::process::geteuid().as_raw();
+        let deployments: Vec<DeploymentSummary> = self
+            .deployments
+            .iter()
+            .map(|deployment| DeploymentSummary {
+                owner: deployment.owner(),
+                users: deployment.users.clone(),
+                other_users: &deployment.former_users | &deployment.logins,
+            })
+            .collect();
+        let has_unended_run = |owner: &TaskOwner| {
+            super::journal::open_runs(owner).iter().any(|run| self.find_run(run).is_none())
+        };
+        PartSummary {
+            user: host.account_lookup().user_name(uid).unwrap_or_else(|_| uid.to_string()),
+            home: std::env::var("HOME").ok(),
+            keeps_records: store::state_file_path("").is_some(),
+            // A killed run leaves undo data without a ledger.
+            root_has_records: super::released::is_kept_by_root() || store::root_may_have("undo"),
+            other_users: users_with_records(),
+            unended: deployments
+                .iter()
+                .map(|summary| summary.owner.clone())
+                .filter(has_unended_run)
+                .collect(),
+            deployments,
+            inventories: self.inventories(),
+            generations: self.runs.iter().flat_map(RecordedRun::generations).collect(),
+        }
+    }
+
+    /// Returns the inventories that each deployment has tasks from.
+    pub(super) fn inventories(&self) -> Vec<(TaskOwner, InventoryId)> {
+        let mut all = Vec::new();
+        for deployment in &self.deployments {
+            let used: IndexSet<&InventoryId> =
+                deployment.tasks.iter().map(|task| &task.source.inventory).collect();
+            all.extend(
+                used.into_iter()
+                    .filter(|id| !id.is_empty())
+                    .map(|id| (deployment.owner(), id.clone())),
+            );
+        }
+        all
+    }
+}
+
+/// Returns the local users who have, or may have, records in their homes. An explicit state
+/// directory is a record of its own, so it has no other parts.
+fn users_with_records() -> BTreeSet<String> {
+    if std::env::var_os("XDG_STATE_HOME").is_some() {
+        return BTreeSet::new();
+    }
+    // A system without this file has no other local users.
+    let passwd = std::fs::read("/etc/passwd").unwrap_or_default();
+    parse_passwd(&String::from_utf8_lossy(&passwd))
+        .into_iter()
+        .filter(|user| {
+            let directory = Path::new(&user.home).join(".local/state/engine");
+            user.uid != 0
+                && std::fs::metadata(&directory).is_ok_and(|stat| stat.uid() == user.uid)
+                && ["ledger.json", "undo"]
+                    .iter()
+                    .any(|name| directory.join(name).try_exists().unwrap_or(true))
+        })
+        .map(|user| user.name)
+        .collect()
+}
