@@ -1,49 +1,37 @@
 //! `engine apply`: plans, asks for confirmation and applies, or applies exactly what a saved plan
 //! contains.
 
+pub(super) mod execution;
+mod saved_plan;
 mod signals;
+mod summary;
 
-use super::confirm::{self, ask_confirmation, confirm_plan};
+use super::confirm::confirm_plan;
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::plan::{
     format_allowance, format_commit_line, run_exit_code, run_plan, without_repeated_failures,
 };
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
-use super::saved::{self, ValidatedPlan};
+use super::saved;
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlanningOptions, PlaybookOptions, ProfileOptions,
     PruneOptions, TargetOptions,
 };
-use super::setup::session::{Session, runtime};
-use super::undo::{self, UndoOnFailure};
-use indexmap::IndexMap;
-use language::diagnostic::{
-    Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
-};
-use language::files::checkout;
-use language::files::trust::distrust_reason;
-use plan::Recorder;
+use super::setup::session::Session;
+use super::undo::UndoOnFailure;
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_UNREACHABLE};
 use plan::annotations::Annotations;
 use plan::calls::HostCalls;
-use plan::compare::{AllowanceUse, Deviation, Guard};
-use plan::event::{Observer, Observers};
 use plan::fingerprint::Fingerprinter;
 use plan::rules::ChangeClass;
-use plan::saved::{Extras, SavedPlan, is_saved_plan};
+use plan::saved::Extras;
 use plan::unreported::Unreported;
-use report::live::ProgressDisplay;
-use report::plan::html::{TaskTimings, Timeline};
+use report::plan::text;
 use report::plan::text::Style;
-use report::plan::{html, no_ops, text};
-use report::resume_hint;
-use run::apply::{HostExit, PruneSettings, Run};
-use run::unstable::options_of;
-use signals::handle_signals;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 use terminal::prompt::Terminal;
@@ -343,264 +331,6 @@ impl Apply {
             );
         }
     }
-
-    /// Returns the saved plan, if one was passed instead of playbooks.
-    fn plan_file(&self) -> Result<Option<&Path>, Vec<Diagnostic>> {
-        let files: Vec<&PathBuf> =
-            self.playbook.playbooks.iter().filter(|path| is_saved_plan(path)).collect();
-        match (files.as_slice(), self.playbook.playbooks.len()) {
-            ([], _) => Ok(None),
-            ([only], 1) => Ok(Some(only.as_path())),
-            ([first, ..], _) => {
-                let error = Diagnostic::input(format!(
-                    "the saved plan `{}` must be the only argument",
-                    first.display()
-                ));
-                Err(vec![error.hint(
-                    "apply one plan at a time, and create each plan after the previous one has been applied",
-                )])
-            }
-        }
-    }
-
-    /// Applies exactly the saved plan at `path`: checks that it is not stale, asks for
-    /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
-    fn apply_saved_plan(&self, path: &Path) -> CommandResult {
-        for (option, is_given) in [
-            ("--prune", self.prune.to_settings().is_some()),
-            ("--observe", self.planning.observe),
-            ("--target", !self.target.target.is_empty()),
-        ] {
-            if is_given {
-                let error =
-                    Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
-                return Err(vec![error.hint(format!(
-                    "set it when saving the plan: `engine plan {option} … --out FILE`"
-                ))]);
-            }
-        }
-        if let Some(trust_problem) = distrust_reason(path)
-            && !ask_confirmation(&format!(
-                "{trust_problem}, and it determines which changes are made. Trust it as the reviewed plan?"
-            ))
-        {
-            let error = Diagnostic::input(format!(
-                "{trust_problem}, and it determines which changes would be made"
-            ))
-            .note("nothing was changed");
-            return Err(vec![error.hint(
-                "review it with `engine show`, then copy it with `cp` and apply your copy",
-            )]);
-        }
-        let annotations = Annotations::read(path)?;
-        if annotations.is_rejected() {
-            print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
-            return Ok(self.report_rejection());
-        }
-        let ValidatedPlan {
-            saved,
-            extras,
-            plan,
-            mut session,
-            stale_hosts,
-            unreachable_count,
-            undo,
-        } = saved::load_and_validate(
-            path,
-            self.resume || self.take_over.is_some(),
-            self.require_all_hosts,
-            &self.hosts,
-            &self.playbook,
-            &self.connection,
-        )?;
-        session.set_lock_timeout(self.lock_timeout);
-        session.enable_planning_options(&self.planning);
-        self.take_over.iter().for_each(|run| session.set_takeover(run));
-        session.record_command_for_takeover();
-        let prune = PruneOptions::from_saved(&saved.command).to_settings();
-        session.set_prune(prune.map(|prune| PruneSettings {
-            reviewed: Some(Arc::new(PruneSettings::planned_removals(&plan))),
-            ..prune
-        }))?;
-        // A plan file must not choose programs to run, so only this command's policies apply.
-        let mut rechecked_annotations = annotations.clone();
-        rechecked_annotations.verdicts.clear();
-        self.rules.check(&session, &saved, &extras, &mut rechecked_annotations)?;
-        print(&text::render_verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
-        if rechecked_annotations.is_rejected() {
-            return Ok(self.report_rejection());
-        }
-        let hosts = saved.plan.hosts().len();
-        if self.check || stale_hosts.len() + unreachable_count == hosts {
-            return Ok(match (stale_hosts.len(), unreachable_count) {
-                (0, 0) => EXIT_DONE,
-                (0, _) => EXIT_UNREACHABLE,
-                _ => EXIT_STALE,
-            });
-        }
-        if self.needs_confirmation() {
-            let summary = undo.as_ref().map(|(_, summary)| summary);
-            print(&summary.map(undo::format_heading).unwrap_or_default());
-            print(&(text::render(&plan, Paint::stdout()) + &format_commit_line(&extras)));
-            print(&summary.map(undo::format_summary).unwrap_or_default());
-            if !session.is_strict() {
-                print(&format_allowance(&annotations));
-            }
-            if !confirm_plan(
-                "Apply these changes?",
-                &plan,
-                extras.unreported.as_deref().unwrap_or_default(),
-            )? {
-                eprint("Nothing was changed.\n");
-                return Ok(EXIT_INTERRUPTED);
-            }
-        }
-        // Mark the plan as applied before making any change, so that it cannot be reused whatever
-        // the outcome.
-        let applied_by = Some(remote::user_at_machine());
-        let applied_plan =
-            SavedPlan { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
-        saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
-        let unreported = extras
-            .unreported
-            .as_deref()
-            .map(|unreported| applied_plan.relocate_unreported(unreported));
-        let outcome = self.apply_and_report(
-            &session,
-            Some(ApprovedPlan {
-                plan,
-                unreported,
-                approval: Approval::Saved,
-                calls: rechecked_annotations.calls,
-                fail_on: rechecked_annotations.fail_on,
-            }),
-            &stale_hosts,
-        );
-        let fully_applied = match &outcome {
-            Ok(code) => *code == EXIT_DONE,
-            // Someone else has already applied this plan.
-            Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
-        };
-        if fully_applied {
-            // `is_fully_applied` records that the plan was applied in full.
-            let extras = Extras { is_fully_applied: true, ..extras };
-            saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
-        }
-        match undo {
-            Some((scope, _)) => undo::report_partial_undo(&scope, outcome),
-            None => outcome,
-        }
-    }
-
-    /// Runs the apply, prints its summary and returns the exit code. If there is a `reviewed` plan,
-    /// only its changes are made. The `stale` hosts are skipped.
-    fn apply_and_report(
-        &self,
-        session: &Session,
-        reviewed: Option<ApprovedPlan>,
-        stale: &[String],
-    ) -> CommandResult {
-        let recorder = Arc::new(Recorder::default());
-        let progress = Arc::new(ProgressDisplay::new(session.verbosity, false));
-        let approval_and_fail_on =
-            reviewed.as_ref().map(|reviewed| (reviewed.approval, reviewed.fail_on.clone()));
-        let guard = reviewed.map(|reviewed| {
-            let ApprovedPlan { plan, unreported, calls, approval: consent, fail_on } = reviewed;
-            // Hosts enforce the destructive classes. The others were only checked against the plan.
-            let is_strict = session.is_strict()
-                || fail_on.iter().any(|c| !matches!(c, ChangeClass::Remove | ChangeClass::Replace));
-            let is_interactive = consent == Approval::Confirmed;
-            if consent != Approval::Saved {
-                // These warnings were already shown with the plan.
-                progress.skip_warnings(&plan.warnings);
-            }
-            let confirm =
-                is_interactive.then(|| confirm::unplanned_change_prompt(progress.clone()));
-            Arc::new(Guard::enforcing(plan, unreported, confirm).with_calls(calls, is_strict))
-        });
-        let profiler = self.profile.profiler(session.opened_at);
-        let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
-        observers.extend(guard.clone().map(|guard| guard as Arc<dyn Observer>));
-        observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
-        let timeline = self.report.as_ref().map(|_| Arc::new(Timeline::start()));
-        observers.extend(timeline.clone().map(|timeline| timeline as Arc<dyn Observer>));
-        let listeners = session.callback_observer().map(Arc::new);
-        observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
-        let run = session.new_run(true, Arc::new(Observers(observers)))?;
-        run.enable_host_locking();
-        if run.is_destroy() || run.is_undo() {
-            // A task's name describes what it created, not its removal.
-            progress.list_changes();
-        }
-        if let Some((guard, (approval, fail_on))) = guard.as_ref().zip(approval_and_fail_on) {
-            guard.attach_to(&run);
-            run.forbid_change_classes(&fail_on);
-            if approval == Approval::Unconfirmed {
-                run.restrict_to_unreviewed_plan(guard.clone());
-            } else {
-                run.restrict_to_plan(guard.clone());
-            }
-        }
-        stale.iter().for_each(|host| run.progress.remove_from_play(host, HostExit::Stale));
-        let interrupted = Arc::new(AtomicBool::new(false));
-        let runtime = runtime()?;
-        let outcome = runtime.block_on(async {
-            // Registering a handler makes SIGHUP harmless, so closing the terminal does not leave
-            // hosts half changed.
-            let _hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
-            let shutdown_lock = Arc::new(tokio::sync::Mutex::new(()));
-            let signal_handler = tokio::spawn(handle_signals(
-                run.clone(),
-                progress.clone(),
-                interrupted.clone(),
-                shutdown_lock.clone(),
-            ));
-            let outcome = run_apply(&run, &session.playbooks).await;
-            let _finishing = shutdown_lock.lock().await;
-            signal_handler.abort();
-            outcome
-        });
-        progress.flush_pending_lines();
-        if self.diff {
-            print(&text::render_changes_only(&recorder.plan(), Paint::stdout()));
-        }
-        if let Some(unnecessary_tasks) = guard
-            .as_ref()
-            .and_then(|guard| no_ops::summary_line(guard.saved_plan(), &recorder.plan()))
-        {
-            eprint(&format!("{unnecessary_tasks}\n"));
-        }
-        guard.iter().for_each(|guard| report_allowance_uses(guard));
-        if outcome.is_ok() || !run.progress.counts().is_empty() {
-            eprint(&final_summary(&run, &progress));
-        }
-        guard.iter().for_each(|guard| report_deviations(guard));
-        if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {
-            write_html_report(path, session, &recorder.plan(), timeline.snapshot())?;
-        }
-        if let Some(listeners) = listeners {
-            listeners.finish(
-                &run.progress
-                    .counts()
-                    .into_iter()
-                    .map(|(host, counts, _)| (host, counts))
-                    .collect::<Vec<_>>(),
-            );
-        }
-        self.profile.print_profile(profiler.as_deref(), &run)?;
-        let may_undo = !run.is_undo() && !interrupted.load(Ordering::Relaxed);
-        if let Some(hosts) = self.undo_on_failure.filter(|_| may_undo) {
-            hosts.revert(self, session, &run, outcome.is_err());
-        }
-        rules::report_if_rejected(&run, outcome)?;
-        if let Some(error) = run.unmatched_start_at_error().filter(|_| !run.is_rejected_by_rule()) {
-            return Err(vec![error]);
-        }
-        if interrupted.load(Ordering::Relaxed) {
-            return Ok(EXIT_INTERRUPTED);
-        }
-        Ok(run_exit_code(&run))
-    }
 }
 
 /// A plan that restricts an apply to the changes that it lists.
@@ -632,124 +362,4 @@ impl Approval {
     fn for_new_plan(is_confirmed: bool) -> Approval {
         if is_confirmed { Approval::Confirmed } else { Approval::Unconfirmed }
     }
-}
-
-/// Prints each change that the plan allowed without listing it.
-fn report_allowance_uses(guard: &Guard) {
-    let uses = guard.allowance_uses();
-    if !uses.is_empty() {
-        eprint(
-            "Not in the plan, but needed after an earlier command, package, service or module:\n",
-        );
-    }
-    for AllowanceUse { host, task, change } in uses {
-        let line = format!("  {host}  {change}  # {task}");
-        eprint(&format!("{}\n", terminal::escape::escape_single_line(&line)));
-    }
-}
-
-/// Prints, for each host that was stopped, how it deviated from the plan.
-fn report_deviations(guard: &Guard) {
-    let mut by_host: IndexMap<String, Vec<Deviation>> = IndexMap::new();
-    guard
-        .deviations()
-        .into_iter()
-        .for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
-    for (host, deviations) in by_host {
-        saved::print_deviations(
-            &host,
-            &deviations,
-            "was stopped before a change that is not in the plan",
-        );
-    }
-}
-
-/// Runs playbooks, prunes what is no longer declared, checks that hosts still accept logins, and
-/// records the run in their ledgers.
-///
-/// # Errors
-/// Returns input errors, or an error for the hosts on which the run caused or would have caused a
-/// lockout.
-pub(super) async fn run_apply(
-    run: &Arc<Run>,
-    playbooks: &[PathBuf],
-) -> Result<(), Vec<Diagnostic>> {
-    let outcome = if run.is_destroy() {
-        run.destroy(playbooks).await
-    } else if run.is_undo() {
-        run.undo(playbooks).await
-    } else {
-        run.run_playbooks(playbooks).await
-    };
-    let mut pending = None;
-    if outcome.is_ok() && !run.is_destroy() && !run.is_undo() {
-        pending = Some(run.begin_reconciling_ledgers().await);
-        run.prune().await;
-    }
-    // Check even if the run was interrupted: the task that restores login access may not have run.
-    let access_check = run.verify_login_access().await;
-    run.remove_takeover_record().await;
-    run.record_run_end(outcome.is_ok() && access_check.is_ok() && run.completed_all_work()).await;
-    run.finish_reconciling_ledgers(pending.unwrap_or_default()).await;
-    run.close().await;
-    outcome.and(access_check)
-}
-
-/// Returns the final summary: what was done, what remains, and how to resume.
-fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
-    let counts: Vec<_> =
-        run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
-    // With `--target`, the tasks that were not selected are not unfinished work.
-    let unfinished = if options_of(run).targets.is_empty() {
-        run.progress.unfinished_hosts()
-    } else {
-        Vec::new()
-    };
-    let unfinished = resume_hint::render(&unfinished, Paint::stderr());
-    let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
-        _ if unfinished.is_empty() => "",
-        true => {
-            "The same command with `--resume` retries the failed tasks and continues from there.\n"
-        }
-        false => "The same command with `--resume` continues from there.\n",
-    };
-    let undeclared = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
-        .map(|undeclared| format!("{}\n", terminal::escape::escape_single_line(&undeclared)))
-        .unwrap_or_default();
-    format!("{}{undeclared}{unfinished}{hint_text}", progress.finish(&counts))
-}
-
-/// Writes the HTML report of an apply, readable only by its owner.
-fn write_html_report(
-    path: &Path,
-    session: &Session,
-    plan: &plan::Plan,
-    timeline: TaskTimings,
-) -> Result<(), Vec<Diagnostic>> {
-    let playbooks: Vec<String> =
-        session.playbooks.iter().map(|path| path.display().to_string()).collect();
-    let subtitle = format!(
-        "{} on {}; engine {}, {}",
-        playbooks.join(", "),
-        session.inventory_sources.join(", "),
-        env!("CARGO_PKG_VERSION"),
-        plan::saved::now()
-    );
-    let page = html::Page {
-        plan,
-        about: subtitle,
-        graph: super::graph::svg_if_small(session),
-        timeline: Some(timeline),
-    }
-    .render();
-    language::files::write::write_private(&checkout::resolve_cli_path(path), page.as_bytes())
-        .map_err(|e| {
-            vec![
-                Diagnostic::new(
-                    Kind::System,
-                    format!("cannot write the report `{}`", path.display()),
-                )
-                .note(e.to_string()),
-            ]
-        })
 }

@@ -260,7 +260,7 @@ fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diag
     let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
     let run = session.new_run(true, Arc::new(Observers(observers)))?;
     run.enable_host_locking();
-    runtime()?.block_on(apply::run_apply(&run, &session.playbooks))?;
+    runtime()?.block_on(apply::execution::run_apply(&run, &session.playbooks))?;
     Ok((recorder.plan(), run, progress.failure_report()))
 }
 

@@ -1,0 +1,171 @@
+//! Applies exactly what a saved plan contains.
+
+use super::{Apply, Approval, ApprovedPlan};
+use crate::cli::confirm::{ask_confirmation, confirm_plan};
+use crate::cli::exit::CommandResult;
+use crate::cli::plan::{format_allowance, format_commit_line};
+use crate::cli::saved::{self, ValidatedPlan};
+use crate::cli::setup::options::PruneOptions;
+use crate::cli::undo;
+use language::diagnostic::{
+    Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
+};
+use language::files::trust::distrust_reason;
+use plan::annotations::Annotations;
+use plan::saved::{Extras, SavedPlan, is_saved_plan};
+use report::plan::text;
+use run::apply::PruneSettings;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use terminal::output::{eprint, print};
+use terminal::paint::Paint;
+
+impl Apply {
+    /// Returns the saved plan, if one was passed instead of playbooks.
+    pub(super) fn plan_file(&self) -> Result<Option<&Path>, Vec<Diagnostic>> {
+        let files: Vec<&PathBuf> =
+            self.playbook.playbooks.iter().filter(|path| is_saved_plan(path)).collect();
+        match (files.as_slice(), self.playbook.playbooks.len()) {
+            ([], _) => Ok(None),
+            ([only], 1) => Ok(Some(only.as_path())),
+            ([first, ..], _) => {
+                let error = Diagnostic::input(format!(
+                    "the saved plan `{}` must be the only argument",
+                    first.display()
+                ));
+                Err(vec![error.hint(
+                    "apply one plan at a time, and create each plan after the previous one has been applied",
+                )])
+            }
+        }
+    }
+
+    /// Applies exactly the saved plan at `path`: checks that it is not stale, asks for
+    /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
+    pub(super) fn apply_saved_plan(&self, path: &Path) -> CommandResult {
+        for (option, is_given) in [
+            ("--prune", self.prune.to_settings().is_some()),
+            ("--observe", self.planning.observe),
+            ("--target", !self.target.target.is_empty()),
+        ] {
+            if is_given {
+                let error =
+                    Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
+                return Err(vec![error.hint(format!(
+                    "set it when saving the plan: `engine plan {option} … --out FILE`"
+                ))]);
+            }
+        }
+        if let Some(trust_problem) = distrust_reason(path)
+            && !ask_confirmation(&format!(
+                "{trust_problem}, and it determines which changes are made. Trust it as the reviewed plan?"
+            ))
+        {
+            let error = Diagnostic::input(format!(
+                "{trust_problem}, and it determines which changes would be made"
+            ))
+            .note("nothing was changed");
+            return Err(vec![error.hint(
+                "review it with `engine show`, then copy it with `cp` and apply your copy",
+            )]);
+        }
+        let annotations = Annotations::read(path)?;
+        if annotations.is_rejected() {
+            print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
+            return Ok(self.report_rejection());
+        }
+        let ValidatedPlan {
+            saved,
+            extras,
+            plan,
+            mut session,
+            stale_hosts,
+            unreachable_count,
+            undo,
+        } = saved::load_and_validate(
+            path,
+            self.resume || self.take_over.is_some(),
+            self.require_all_hosts,
+            &self.hosts,
+            &self.playbook,
+            &self.connection,
+        )?;
+        session.set_lock_timeout(self.lock_timeout);
+        session.enable_planning_options(&self.planning);
+        self.take_over.iter().for_each(|run| session.set_takeover(run));
+        session.record_command_for_takeover();
+        let prune = PruneOptions::from_saved(&saved.command).to_settings();
+        session.set_prune(prune.map(|prune| PruneSettings {
+            reviewed: Some(Arc::new(PruneSettings::planned_removals(&plan))),
+            ..prune
+        }))?;
+        // A plan file must not choose programs to run, so only this command's policies apply.
+        let mut rechecked_annotations = annotations.clone();
+        rechecked_annotations.verdicts.clear();
+        self.rules.check(&session, &saved, &extras, &mut rechecked_annotations)?;
+        print(&text::render_verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
+        if rechecked_annotations.is_rejected() {
+            return Ok(self.report_rejection());
+        }
+        let hosts = saved.plan.hosts().len();
+        if self.check || stale_hosts.len() + unreachable_count == hosts {
+            return Ok(match (stale_hosts.len(), unreachable_count) {
+                (0, 0) => EXIT_DONE,
+                (0, _) => EXIT_UNREACHABLE,
+                _ => EXIT_STALE,
+            });
+        }
+        if self.needs_confirmation() {
+            let summary = undo.as_ref().map(|(_, summary)| summary);
+            print(&summary.map(undo::format_heading).unwrap_or_default());
+            print(&(text::render(&plan, Paint::stdout()) + &format_commit_line(&extras)));
+            print(&summary.map(undo::format_summary).unwrap_or_default());
+            if !session.is_strict() {
+                print(&format_allowance(&annotations));
+            }
+            if !confirm_plan(
+                "Apply these changes?",
+                &plan,
+                extras.unreported.as_deref().unwrap_or_default(),
+            )? {
+                eprint("Nothing was changed.\n");
+                return Ok(EXIT_INTERRUPTED);
+            }
+        }
+        // Mark the plan as applied before making any change, so that it cannot be reused whatever
+        // the outcome.
+        let applied_by = Some(remote::user_at_machine());
+        let applied_plan =
+            SavedPlan { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
+        saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
+        let unreported = extras
+            .unreported
+            .as_deref()
+            .map(|unreported| applied_plan.relocate_unreported(unreported));
+        let outcome = self.apply_and_report(
+            &session,
+            Some(ApprovedPlan {
+                plan,
+                unreported,
+                approval: Approval::Saved,
+                calls: rechecked_annotations.calls,
+                fail_on: rechecked_annotations.fail_on,
+            }),
+            &stale_hosts,
+        );
+        let fully_applied = match &outcome {
+            Ok(code) => *code == EXIT_DONE,
+            // Someone else has already applied this plan.
+            Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
+        };
+        if fully_applied {
+            // `is_fully_applied` records that the plan was applied in full.
+            let extras = Extras { is_fully_applied: true, ..extras };
+            saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
+        }
+        match undo {
+            Some((scope, _)) => undo::report_partial_undo(&scope, outcome),
+            None => outcome,
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Reports what an apply has done.
+
+use crate::cli::saved;
+use crate::cli::setup::session::Session;
+use indexmap::IndexMap;
+use language::diagnostic::{Diagnostic, Kind};
+use language::files::checkout;
+use plan::compare::{AllowanceUse, Deviation, Guard};
+use report::live::ProgressDisplay;
+use report::plan::html;
+use report::plan::html::TaskTimings;
+use report::resume_hint;
+use run::apply::Run;
+use run::unstable::options_of;
+use std::path::Path;
+use terminal::output::eprint;
+use terminal::paint::Paint;
+
+/// Prints each change that the plan allowed without listing it.
+pub(super) fn report_allowance_uses(guard: &Guard) {
+    let uses = guard.allowance_uses();
+    if !uses.is_empty() {
+        eprint(
+            "Not in the plan, but needed after an earlier command, package, service or module:\n",
+        );
+    }
+    for AllowanceUse { host, task, change } in uses {
+        let line = format!("  {host}  {change}  # {task}");
+        eprint(&format!("{}\n", terminal::escape::escape_single_line(&line)));
+    }
+}
+
+/// Prints, for each host that was stopped, how it deviated from the plan.
+pub(super) fn report_deviations(guard: &Guard) {
+    let mut by_host: IndexMap<String, Vec<Deviation>> = IndexMap::new();
+    guard
+        .deviations()
+        .into_iter()
+        .for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
+    for (host, deviations) in by_host {
+        saved::print_deviations(
+            &host,
+            &deviations,
+            "was stopped before a change that is not in the plan",
+        );
+    }
+}
+
+/// Returns the final summary: what was done, what remains, and how to resume.
+pub(super) fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
+    let counts: Vec<_> =
+        run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
+    // With `--target`, the tasks that were not selected are not unfinished work.
+    let unfinished = if options_of(run).targets.is_empty() {
+        run.progress.unfinished_hosts()
+    } else {
+        Vec::new()
+    };
+    let unfinished = resume_hint::render(&unfinished, Paint::stderr());
+    let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
+        _ if unfinished.is_empty() => "",
+        true => {
+            "The same command with `--resume` retries the failed tasks and continues from there.\n"
+        }
+        false => "The same command with `--resume` continues from there.\n",
+    };
+    let undeclared = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
+        .map(|undeclared| format!("{}\n", terminal::escape::escape_single_line(&undeclared)))
+        .unwrap_or_default();
+    format!("{}{undeclared}{unfinished}{hint_text}", progress.finish(&counts))
+}
+
+/// Writes the HTML report of an apply, readable only by its owner.
+pub(super) fn write_html_report(
+    path: &Path,
+    session: &Session,
+    plan: &plan::Plan,
+    timeline: TaskTimings,
+) -> Result<(), Vec<Diagnostic>> {
+    let playbooks: Vec<String> =
+        session.playbooks.iter().map(|path| path.display().to_string()).collect();
+    let subtitle = format!(
+        "{} on {}; engine {}, {}",
+        playbooks.join(", "),
+        session.inventory_sources.join(", "),
+        env!("CARGO_PKG_VERSION"),
+        plan::saved::now()
+    );
+    let page = html::Page {
+        plan,
+        about: subtitle,
+        graph: crate::cli::inspection::graph::svg_if_small(session),
+        timeline: Some(timeline),
+    }
+    .render();
+    language::files::write::write_private(&checkout::resolve_cli_path(path), page.as_bytes())
+        .map_err(|e| {
+            vec![
+                Diagnostic::new(
+                    Kind::System,
+                    format!("cannot write the report `{}`", path.display()),
+                )
+                .note(e.to_string()),
+            ]
+        })
+}
