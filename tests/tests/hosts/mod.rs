@@ -18,6 +18,7 @@ mod reboots;
 mod revocation;
 mod services;
 mod sessions;
+mod shared_records;
 mod systems;
 mod unreadable_ledgers;
 mod verified_programs;

@@ -205,6 +205,11 @@ impl Accounts<'_> {
                     user.entry.home
                 ));
             }
+            self.host.require_unprotected(&Change::new(
+                Action::Delete,
+                "directory",
+                &*user.entry.home,
+            ))?;
             // A move across file systems copies the directory and then deletes it, including
             // anything mounted inside.
             self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
