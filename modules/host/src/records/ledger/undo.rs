@@ -25,5 +25,4 @@ pub use messages::{
     UndoStep,
 };
 pub(super) use restore::PreparedUndoStep;
-#[allow(unused_imports, reason = "the ledger is about to use them")]
 pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};

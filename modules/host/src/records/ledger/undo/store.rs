@@ -44,7 +44,6 @@ pub(in crate::records::ledger) fn run_directory(owner: &TaskOwner, run: &str) ->
 }
 
 /// Moves the runs of a host or project that has been renamed.
-#[allow(dead_code, reason = "the ledger is about to use it")]
 pub(in crate::records::ledger) fn move_store(
     from: &TaskOwner,
     to: &TaskOwner,
