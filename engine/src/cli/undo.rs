@@ -35,6 +35,9 @@ Examples:
 /// mounts, kernel parameters and firewall rules from the undo data on the hosts. Anything that has
 /// changed since is left alone. No task or handler runs.
 ///
+/// After failed applies, it returns to the last successful one. To restore files with secrets, pass
+/// the vault password of the apply.
+///
 /// What cannot be undone, such as commands, is listed before and after, and the exit code is then 2.
 ///
 /// Repeating this command continues an interrupted undo; it does not go further back. Unlike `engine
@@ -282,7 +285,11 @@ impl UndoOnFailure {
             UndoOnFailure::Failed => *exit == Some(HostExit::Failed),
             UndoOnFailure::All => has_failed,
         });
-        let hosts: Vec<String> = hosts.into_iter().map(|(host, ..)| host).collect();
+        let delegates =
+            if self == UndoOnFailure::All && has_failed { run.delegates() } else { Vec::new() };
+        let hosts: indexmap::IndexSet<String> =
+            hosts.into_iter().map(|(host, ..)| host).chain(delegates).collect();
+        let hosts = Vec::from_iter(hosts);
         if hosts.is_empty() {
             return;
         }

@@ -291,7 +291,6 @@ impl Run {
     }
 
     /// Returns how a recorded run relates to this one.
-    #[expect(dead_code, reason = "undo is about to use it")]
     pub(crate) fn relation_to(&self, record: &MachineRecord, run: &Generation) -> Relation {
         let scope = self.scope_on(&record.host);
         let clones = run.clone_id.as_ref().zip(self.options.clone_id.as_ref());

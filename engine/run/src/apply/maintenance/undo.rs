@@ -54,8 +54,8 @@ struct HostUndo<'a> {
 }
 
 impl Run {
-    /// Reverts, or plans to revert, the runs that the scope selects. The playbooks are not read;
-    /// only the variable files next to them are.
+    /// Reverts, or plans to revert, the runs that the scope selects. The playbooks only identify
+    /// the project and its logins, and may be missing or invalid.
     ///
     /// # Errors
     /// Fails, before anything is changed, if variables are invalid or the runs cannot be determined.
@@ -67,6 +67,26 @@ impl Run {
         Box::pin(self.run_undo(playbooks))
     }
 
+    /// Lists the hosts that the runs have reached, and that this undo does not cover.
+    fn list_omitted_hosts(&self, undo: &UndoScope, histories: &[HostHistory], runs: &[String]) {
+        let covered: IndexSet<&String> =
+            histories.iter().map(|history| &history.recorded_name).chain(&undo.hosts).collect();
+        for history in histories {
+            for name in history.stray_names(runs).filter(|name| !covered.contains(name)) {
+                undo.not_undone
+                    .add(name, "everything: no selected host has this name any more".to_owned());
+            }
+            for delegate in history.delegates(runs).filter(|name| !covered.contains(name)) {
+                if read(&self.fleet.inventory).hosts.contains_key(delegate) {
+                    undo.not_undone.add(
+                        &history.host,
+                        format!("tasks delegated to {delegate}: that host is not selected"),
+                    );
+                }
+            }
+        }
+    }
+
     /// Reads the hosts' undo data, selects the runs to revert, and reverts them on all hosts
     /// concurrently.
     async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
@@ -74,6 +94,10 @@ impl Run {
         for playbook in playbooks {
             let directory = playbook.parent().unwrap_or(Path::new(""));
             self.fleet.enter_playbook_dir(directory, self.templates.vault())?;
+        }
+        self.note_playbooks(playbooks);
+        if playbooks.is_empty() {
+            self.enter_project_directory()?;
         }
         for host in &undo.hosts {
             self.fleet.check_variable_files(host)?;
@@ -100,7 +124,9 @@ impl Run {
         let runs = timeline::select_runs(self, &target, &histories, implicit_host, &read_errors)?;
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
+        self.list_omitted_hosts(undo, &histories, &runs);
         if target == UndoTarget::LastApply {
+            timeline::require_no_later_sibling(&histories, &runs)?;
             *lock(&undo.notes) = timeline::explain_selection(&histories, &runs);
         }
         histories.retain(|history| history.is_affected_by(&runs));
@@ -205,7 +231,7 @@ impl<'a> HostUndo<'a> {
 
     fn query(&self, step: UndoStep) -> Query {
         let project = self.run.options.project.clone().unwrap_or_default();
-        let owner = TaskOwner { project, host: self.history.host.clone() };
+        let owner = TaskOwner { project, host: self.history.recorded_name.clone() };
         let request = StepRequest::new(owner, self.run_ids.to_vec(), step, self.protection.clone());
         Query::Undo(request.with_context(self.context.clone()))
     }

@@ -30,7 +30,6 @@ impl<'a> OtherOwners<'a> {
     }
 
     /// Returns the owners other than the one that made these runs.
-    #[expect(dead_code, reason = "undo is about to use it")]
     pub(super) fn of_runs(
         ledger: &'a Ledger,
         owner: &TaskOwner,
@@ -40,7 +39,8 @@ impl<'a> OtherOwners<'a> {
         let Some(run) = run else { return OtherOwners::new(ledger, owner, &[]) };
         OtherOwners::excluding(ledger, owner, |deployment, task| {
             let is_shared = deployment.host == owner.host && task.is_in_any(&run.playbooks);
-            (deployment.belongs_to(owner) || is_shared)
+            // One run may reach a machine under several host names.
+            (deployment.belongs_to(owner) || is_shared || runs.contains(&task.first_run))
                 && may_be_same_inventory(&task.source.inventory, &run.inventory)
         })
     }
@@ -80,6 +80,19 @@ impl<'a> OtherOwners<'a> {
         self.owners.iter_mut().find_map(|(description, needs)| {
             needs.requires(host, &mut self.containers, own, id).then(|| description.clone())
         })
+    }
+
+    /// Describes an owner that declares a line or block in a file, which `text` does not contain.
+    pub(super) fn with_part_missing_from(&self, file: &ResourceId, text: &str) -> Option<String> {
+        let owner = self.owners.iter().find(|(_, needs)| {
+            let parts = needs.parts.get(file).into_iter().flatten();
+            parts
+                .filter_map(|id| {
+                    needs.deployment.resources.get(*id)?.content.as_ref()?.text.as_ref()
+                })
+                .any(|part| !text.contains(part.trim_end()))
+        });
+        owner.map(|(description, _)| description.clone())
     }
 
     /// Describes an owner that declares the resource itself.

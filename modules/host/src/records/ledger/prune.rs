@@ -151,12 +151,12 @@ impl Orphan {
 
 /// What the tasks of one deployment need on the host, directly or indirectly.
 pub(super) struct RequiredResources<'a> {
-    deployment: &'a Deployment,
+    pub(super) deployment: &'a Deployment,
     pub(super) ids: HashSet<&'a ResourceId>,
     whole_files: HashSet<&'a ResourceId>,
     parent_directories: HashSet<PathBuf>,
     paths_by_name: HashMap<OsString, Vec<PathBuf>>,
-    parts: HashMap<ResourceId, Vec<&'a ResourceId>>,
+    pub(super) parts: HashMap<ResourceId, Vec<&'a ResourceId>>,
     /// The line numbers that the required parts of each file or crontab occupy, computed on demand.
     occupied_lines: HashMap<ResourceId, HashSet<usize>>,
 }

@@ -1,11 +1,13 @@
 //! Reads what the agents of a host have recorded about the project's runs.
 
+use super::IMPLICIT_HOST;
+use crate::apply::maintenance::record::{Relation, UnreadPart};
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::Query;
 use host::ledger::undo::{LedgerRun, StoredRun, UndoHistory};
-use host::unstable::RecordKeys;
-use language::diagnostic::{Diagnostic, Kind, Result};
+use host::unstable::{Generation, RecordKeys};
+use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
 use protocol::ledger::TaskOwner;
 use std::collections::BTreeSet;
@@ -13,84 +15,104 @@ use std::collections::BTreeSet;
 /// The records of all users on one host.
 pub(super) struct HostHistory {
     pub(super) host: String,
+    /// The host's name in the records, which differs after a rename.
+    pub(super) recorded_name: String,
     /// Root is last.
     users: Vec<(Login, UndoHistory)>,
-    /// The `become` users whose records cannot be read.
+    /// The users whose records cannot be read.
     unread_users: Vec<String>,
+    /// The host's runs of all projects, oldest first.
+    generations: Vec<(Generation, Relation)>,
+    /// The IDs of the runs that changed this machine under a name that no host has now, with that name.
+    stray_runs: BTreeSet<(String, String)>,
 }
 
 impl Run {
-    /// Reads the records of the login user, the configured `become` user, and the `become` users of
-    /// recorded tasks.
+    /// Reads the runs of this project and inventory from all parts of a host's record.
     pub(super) async fn read_undo_history(&self, host: &str) -> Result<HostHistory> {
-        let (connection, become_user) = self.connection_and_user(host)?;
+        let record = self.read_record(host).await?;
         let project = self.options.project.clone().unwrap_or_default();
-        let query = Query::UndoHistory(TaskOwner { project, host: host.to_owned() });
-        let mut history =
-            HostHistory { host: host.to_owned(), users: Vec::new(), unread_users: Vec::new() };
-        let mut logins = vec![(connection.clone(), None)];
-        if become_user.is_some() {
-            logins.push((connection.clone(), become_user));
+        let generations: Vec<(Generation, Relation)> = record
+            .generations()
+            .into_iter()
+            .map(|run| (run.clone(), self.relation_to(&record, run)))
+            .collect();
+        let others = generations.iter().filter(|(_, relation)| *relation != Relation::Own);
+        let foreign_ids: BTreeSet<String> = others.map(|(run, _)| run.id.clone()).collect();
+        let owner = TaskOwner { project: project.clone(), host: record.recorded_name.clone() };
+        let (query, scope) = (Query::UndoHistory(owner.clone()), self.scope_on(host));
+        let mut users = Vec::new();
+        for part in &record.parts {
+            let mut history: UndoHistory = self.query_ledger(&part.login, &query).await?;
+            history.recorded.retain(|run| !foreign_ids.contains(&run.id));
+            // A killed run is not in the ledger.
+            history.stored.retain(|run| {
+                match generations.iter().find(|(recorded, _)| recorded.id == run.id) {
+                    Some((_, relation)) => *relation == Relation::Own,
+                    None => scope.covers_inventory(&run.inventory),
+                }
+            });
+            users.push((part.login.clone(), history));
         }
-        for login in logins {
-            let user_history = self.query_ledger(&login, &query).await?;
-            history.add(login, user_history);
-        }
-        let mut tried_users = BTreeSet::new();
-        // A killed run leaves no record that its tasks became root.
-        let is_in_inventory = read(&self.fleet.inventory).hosts.contains_key(host);
-        let may_need_root = is_in_inventory
-            && history.users.iter().all(|(_, user_history)| user_history.root_has_data);
-        while let Some((user, is_needed)) = history.next_user_to_read(&tried_users, may_need_root) {
-            let login = self.login_as(&connection, &user)?;
-            match self.query_ledger(&login, &query).await {
-                Ok(user_history) => history.add(login, user_history),
-                // An earlier undo may have removed the user.
-                Err(error) if error.kind == Kind::NoUser => {}
-                Err(_) if is_needed => history.unread_users.push(user.clone()),
+        let has_no_runs =
+            users.iter().all(|(_, user)| user.stored.is_empty() && user.recorded.is_empty());
+        let mut unread_users = Vec::new();
+        for UnreadPart { user, error } in &record.unread {
+            if user != "root" || record.has_used(Some(&project), user) {
+                unread_users.push(user.clone());
+            } else if has_no_runs {
                 // Only root's records can show that there is nothing to undo.
-                Err(error) if history.has_no_runs() => return Err(error),
-                Err(_) => self.warn(
+                return Err(error.clone());
+            } else {
+                self.warn(
                     Diagnostic::input(format!("root's undo data could not be read on {host}"))
                         .hint("add `-K` if becoming root requires a password"),
-                ),
+                );
             }
-            tried_users.insert(user);
         }
-        history.users.sort_by_key(|(_, user_history)| user_history.user == "root");
-        Ok(history)
+        if owner.host != host {
+            self.warn_if_renamed(&record);
+            self.records.former_names.take_over(host, owner);
+        }
+        let stray_runs = record
+            .summaries()
+            .flat_map(|summary| &summary.generations)
+            .filter(|run| {
+                run.has_changed
+                    && run.host != IMPLICIT_HOST
+                    && !read(&self.fleet.inventory).hosts.contains_key(&run.host)
+            })
+            .map(|run| (run.id.clone(), run.host.clone()))
+            .collect();
+        let (host, recorded_name) = (record.host, record.recorded_name);
+        Ok(HostHistory { host, recorded_name, users, unread_users, generations, stray_runs })
     }
 }
 
 impl HostHistory {
-    fn add(&mut self, login: Login, user_history: UndoHistory) {
-        if self.users.iter().all(|(_, existing)| existing.user != user_history.user) {
-            self.users.push((login, user_history));
-        }
+    /// Returns an apply of a playbook with shared plays that followed these runs and is not undone.
+    pub(super) fn later_sibling(&self, runs: &[String]) -> Option<&Generation> {
+        let last = self.generations.iter().rposition(|(run, _)| runs.contains(&run.id))?;
+        let later = self.generations[last..].iter().rev();
+        let mut projects = BTreeSet::new();
+        later
+            .filter(|(run, relation)| *relation == Relation::Sibling && run.has_changed)
+            .map(|(run, _)| run)
+            .find(|run| projects.insert(&run.project) && !run.is_undo && !run.is_destroy)
     }
 
-    fn has_no_runs(&self) -> bool {
-        self.users.iter().all(|(_, user)| user.stored.is_empty() && user.recorded.is_empty())
+    /// Returns the names outside the inventory under which these runs have changed this machine.
+    pub(super) fn stray_names<'a>(
+        &'a self,
+        runs: &'a [String],
+    ) -> impl Iterator<Item = &'a String> {
+        self.stray_runs.iter().filter(|(id, _)| runs.contains(id)).map(|(_, name)| name)
     }
 
-    /// Returns a user whose records are still to be read, and whether a task is known to have become
-    /// that user.
-    fn next_user_to_read(
-        &self,
-        tried_users: &BTreeSet<String>,
-        may_need_root: bool,
-    ) -> Option<(String, bool)> {
-        let run_users =
-            self.runs_with_undo_data().flat_map(|run| &run.ends).flat_map(|end| &end.users);
-        let required_users =
-            self.users.iter().flat_map(|(_, user_history)| &user_history.users).chain(run_users);
-        let mut candidates = required_users
-            .map(|user| (user.clone(), true))
-            .chain(may_need_root.then(|| ("root".to_owned(), false)));
-        candidates.find(|(user, _)| {
-            !tried_users.contains(user)
-                && self.users.iter().all(|(_, user_history)| user_history.user != *user)
-        })
+    /// Returns the hosts to which these runs have delegated tasks of this host.
+    pub(super) fn delegates<'a>(&'a self, runs: &'a [String]) -> impl Iterator<Item = &'a String> {
+        let stored = self.runs_with_undo_data().filter(|run| runs.contains(&run.id));
+        stored.flat_map(|run| &run.ends).flat_map(|end| &end.delegates)
     }
 
     /// Returns the runs that have undo data, once for each user.

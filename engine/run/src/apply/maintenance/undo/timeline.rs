@@ -93,6 +93,22 @@ fn earlier_attempts<'a>(runs: &IndexMap<&'a str, MergedRun<'a>>, last: usize) ->
     attempts
 }
 
+/// Fails if the last apply of these plays was made through another playbook.
+pub(super) fn require_no_later_sibling(
+    histories: &[HostHistory],
+    selected: &[String],
+) -> Result<(), Vec<Diagnostic>> {
+    let Some(later) = histories.iter().find_map(|history| history.later_sibling(selected)) else {
+        return Ok(());
+    };
+    let error = Diagnostic::input(format!(
+        "the project `{}` shares plays with this one, and was applied later",
+        later.project
+    ))
+    .note(format!("its run {} changed {}; nothing was undone", later.id, later.host));
+    Err(vec![error.hint("to undo that run, pass its playbook; to keep it, select a run of this playbook with `--to RUN`")])
+}
+
 /// Explains why a plain undo reverts the `selected` runs, and names the hosts of a canary run.
 pub(super) fn explain_selection(histories: &[HostHistory], selected: &[String]) -> Vec<String> {
     let runs = merge_histories(&histories.iter().collect::<Vec<_>>());

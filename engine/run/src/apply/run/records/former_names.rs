@@ -33,6 +33,11 @@ pub(crate) struct FormerNames {
 }
 
 impl FormerNames {
+    /// Makes this run move the records of a former name to a host's current name.
+    pub(crate) fn take_over(&self, host: &str, former: TaskOwner) {
+        lock(&self.names_by_host).insert(host.to_owned(), vec![former]);
+    }
+
     /// Returns the former names whose entries are taken over on a host.
     pub(crate) fn for_host(&self, host: &str) -> Vec<TaskOwner> {
         lock(&self.names_by_host).get(host).cloned().unwrap_or_default()

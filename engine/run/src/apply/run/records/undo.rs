@@ -97,6 +97,12 @@ impl Run {
         self.journal_run_id()
     }
 
+    /// Returns the inventory hosts to which this run has delegated tasks.
+    #[doc(hidden)]
+    pub fn delegates(&self) -> Vec<String> {
+        self.records.ledger_usage.delegates().into_iter().collect()
+    }
+
     /// Returns how a host records this run's changes; `None` if it does not.
     pub(crate) fn undo_recording(&self, host: &str) -> Option<UndoRecording> {
         // A destroy is meant to leave nothing behind.
@@ -114,7 +120,7 @@ impl Run {
             self.is_undo(),
             self.options.undo_limits,
         );
-        Some(recording.with_keys(keys, has_team_key))
+        Some(recording.with_keys(keys, has_team_key).with_inventory(self.inventory_id().clone()))
     }
 
     /// Makes a host keep undo data for a request.

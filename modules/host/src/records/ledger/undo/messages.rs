@@ -3,7 +3,6 @@
 use super::holds::{Assessment, Holds};
 use super::resource::Resource;
 use crate::records::ledger::journal::encryption::RecordKeys;
-use crate::records::ledger::model::Deployment;
 use protocol::ledger::TaskOwner;
 use protocol::protection::Protection;
 use protocol::wire::Encoded;
@@ -42,6 +41,8 @@ pub struct UndoRecording {
     /// True if `keys` come from vault passwords, which teammates have too.
     #[serde(default)]
     pub(super) has_team_key: bool,
+    #[serde(default)]
+    pub(super) inventory: Vec<String>,
 }
 
 impl UndoRecording {
@@ -61,7 +62,15 @@ impl UndoRecording {
             limits,
             keys: RecordKeys::default(),
             has_team_key: false,
+            inventory: Vec::new(),
         }
+    }
+
+    /// Sets the sources of the run's inventory.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_inventory(self, inventory: Vec<String>) -> UndoRecording {
+        UndoRecording { inventory, ..self }
     }
 
     /// Sets the keys that encrypt previous contents.
@@ -105,6 +114,9 @@ pub struct StoredRun {
     /// True if the run had `undo_secrets`, and so used its operator's key.
     #[doc(hidden)]
     pub has_personal_key: bool,
+    /// The sources of its inventory; empty if unknown.
+    #[doc(hidden)]
+    pub inventory: Vec<String>,
     /// The length of the log when the run ended.
     pub(super) log_bytes: Option<u64>,
     /// A digest of the names of the resources that the run changed.
@@ -146,6 +158,9 @@ pub struct RunEnd {
     pub irreversible: Vec<(String, String)>,
     /// The other tasks that ran commands, although they reported no change.
     pub unreported: Vec<String>,
+    /// The hosts that it has delegated tasks to.
+    #[doc(hidden)]
+    pub delegates: BTreeSet<String>,
     /// The users that its tasks became.
     pub users: BTreeSet<String>,
 }
@@ -260,10 +275,6 @@ impl StepRequest {
     #[must_use]
     pub fn with_context(self, context: StepContext) -> StepRequest {
         StepRequest { context, ..self }
-    }
-
-    pub(super) fn reverts(&self, deployment: &Deployment) -> bool {
-        deployment.project == self.owner.project && deployment.host == self.owner.host
     }
 }
 

@@ -10,6 +10,7 @@ use crate::calls::io_error_message;
 use crate::records::ledger::journal::encryption::RecordKeys;
 use crate::records::ledger::model::digest as short_digest;
 use crate::records::ledger::queries::RunReport;
+use crate::records::ledger::source::may_be_same_inventory;
 use crate::state_files::store;
 use formats::digest;
 use protocol::ledger::TaskOwner;
@@ -84,6 +85,7 @@ fn update_run_metadata(
         if run.id.is_empty() {
             (run.version, run.id) = (VERSION, recording.run.clone());
             (run.started, run.is_undo) = (recording.started, recording.is_undo);
+            run.inventory.clone_from(&recording.inventory);
             run.host = Some(recording.owner.host.clone());
         }
         run.has_personal_key |= recording.limits.keeps_secrets;
@@ -158,7 +160,7 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
     let has_succeeded = host_run.failed == 0 && !report.is_interrupted;
     // An undo returns to the last success, so it must know of one that follows a failure.
     let is_news = has_reported || !has_succeeded || !report.irreversible.is_empty();
-    if !is_news && !directory.exists() && !has_last_run_failed(&recording.owner) {
+    if !is_news && !directory.exists() && !has_last_run_failed(recording) {
         return Ok(());
     }
     let Some(runs_directory) = directory.parent() else { return Ok(()) };
@@ -176,6 +178,7 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
         irreversible: report.irreversible.clone(),
         unreported: report.unreported.clone(),
         users: report.users.clone(),
+        delegates: report.scope.delegates.clone(),
     };
     let log = fs::read(directory.join(LOG_FILE)).ok();
     update_run_metadata(&directory, recording, |run| {
@@ -201,8 +204,10 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
     Ok(())
 }
 
-fn has_last_run_failed(owner: &TaskOwner) -> bool {
-    stored_runs(owner).is_ok_and(|runs| runs.last().is_some_and(|run| !run.has_succeeded()))
+fn has_last_run_failed(recording: &UndoRecording) -> bool {
+    let is_own = |run: &&StoredRun| may_be_same_inventory(&run.inventory, &recording.inventory);
+    stored_runs(&recording.owner)
+        .is_ok_and(|runs| runs.iter().rfind(is_own).is_some_and(|run| !run.has_succeeded()))
 }
 
 /// Reads a run's log. Returns its records, and whether any are unreadable or missing.

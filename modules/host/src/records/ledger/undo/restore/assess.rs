@@ -1,8 +1,8 @@
 //! Finds out what reverting each resource would do, without changing anything.
 
-use super::other_owners::OtherOwners;
 use super::{Obstacle, Restorer};
 use crate::records::ledger::model::{Ledger, to_path};
+use crate::records::ledger::owners::OtherOwners;
 use crate::records::ledger::removal_check::{needed_by, package_that_needs};
 use crate::records::ledger::storage;
 use crate::records::ledger::tracker::size_and_mtime;
@@ -51,7 +51,7 @@ impl Restorer<'_> {
             .map(crate::packages::without_architecture);
         let mut assessor = Assessor {
             restorer: self,
-            other_owners: OtherOwners::new(&ledger, request),
+            other_owners: OtherOwners::of_runs(&ledger, &request.owner, &request.runs),
             handlers: notified_handlers(&ledger),
             kept_packages: new_packages.filter(|_| !request.context.removes_packages).collect(),
             accounts: HashMap::new(),
@@ -228,7 +228,7 @@ impl<'a> Assessor<'a, '_> {
                     let lost = LostContent { fingerprint: fingerprint(wanted), was_removed };
                     let saved = self.restorer.saved_content(wanted, changes);
                     let saved = saved.inspect_err(|_| item.lost = Some(lost))?;
-                    self.other_owners.check_overwrite(resource, content_of(&current), &saved)?;
+                    self.other_owners.check_overwrite(resource, &saved)?;
                 }
                 if !is_on_mount && !self.restorer.has_real_parent(&path)? {
                     let parent = Resource::of_path(path.parent().unwrap_or(&path));
