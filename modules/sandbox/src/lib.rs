@@ -17,6 +17,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+/// Stands in [`Observation::reads`] for the answers of systemd.
+pub const SYSTEMD_STATE: &str = "/run/systemd/units";
+/// Stands in [`Observation::reads`] for the kernel's interfaces, addresses and routes.
+pub const NETWORK_STATE: &str = "/sys/class/net";
+
 /// How a command is observed.
 #[derive(Debug, Clone)]
 pub struct Options {

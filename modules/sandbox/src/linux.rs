@@ -14,6 +14,7 @@
 pub(crate) mod confine;
 mod paths;
 mod policy;
+mod queries;
 mod rules;
 pub(crate) mod supervisor;
 mod syscalls;

@@ -15,6 +15,8 @@ const MAX_RECORDED_PATHS: usize = 100_000;
 /// The entries of another process that Landlock does not hide.
 const PUBLIC_PROCESS_ENTRIES: [&str; 5] = ["cgroup", "cmdline", "comm", "mountinfo", "mounts"];
 
+pub(super) const OTHER_PROCESS: Hindrance = Hindrance::Action("inspect another process");
+
 /// What a path refers to.
 pub(super) struct Target {
     /// The absolute path, without links.
@@ -136,9 +138,7 @@ fn require_visible(path: &Path) -> Result<(), Hindrance> {
             || PUBLIC_PROCESS_ENTRIES.iter().any(|name| entry == Path::new(name))
     };
     match process_entry(path) {
-        Some((process, entry)) if !is_public(entry) && !process.is_traced() => {
-            Err(Hindrance::Action("inspect another process"))
-        }
+        Some((process, entry)) if !is_public(entry) && !process.is_traced() => Err(OTHER_PROCESS),
         _ => Ok(()),
     }
 }

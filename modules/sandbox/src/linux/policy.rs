@@ -2,9 +2,10 @@
 
 #![expect(non_upper_case_globals, reason = "the names of system calls are those of C")]
 
-use super::paths::{Reads, Target};
+use super::paths::{OTHER_PROCESS, Reads, Target};
+use super::queries::{self, Query, SYSTEMD_SOCKETS};
 use super::tracee::{SystemCall, Tracee};
-use crate::{Access, Hindrance};
+use crate::{Access, Hindrance, NETWORK_STATE, SYSTEMD_STATE};
 use libc::*;
 use std::ffi::CString;
 use std::io::Read;
@@ -64,6 +65,47 @@ const CWD: u64 = AT_FDCWD as u64;
 impl Policy {
     /// Decides on a call, and records what it reads.
     pub(super) fn decide(
+        &mut self,
+        tracee: Tracee,
+        call: &SystemCall,
+    ) -> Result<Verdict, Hindrance> {
+        self.decide_for_any_program(tracee, call).or_else(|hindrance| {
+            match queries::of_process(tracee) {
+                Some(query) => self.decide_for_query(query, call, hindrance),
+                None => Err(hindrance),
+            }
+        })
+    }
+
+    /// Allows a call that would hinder another program, if the query needs it.
+    fn decide_for_query(
+        &mut self,
+        query: Query,
+        call: &SystemCall,
+        hindrance: Hindrance,
+    ) -> Result<Verdict, Hindrance> {
+        let [family, _, protocol, ..] = call.arguments.map(|argument| argument as c_int);
+        let state = match (query, call.number, &hindrance) {
+            // These affect only the process and its own sockets. Landlock refuses to bind to a path.
+            (_, SYS_setsockopt | SYS_bind | SYS_capset, _) => return Ok(Verdict::Continue),
+            // systemctl checks for a chroot, which only root may do.
+            (Query::Systemd, ..) if hindrance == OTHER_PROCESS => return fail(EACCES),
+            (Query::Systemd, SYS_connect, Hindrance::Connection(path))
+                if SYSTEMD_SOCKETS.iter().any(|socket| path == Path::new(socket)) =>
+            {
+                SYSTEMD_STATE
+            }
+            (Query::Network, SYS_socket, _)
+                if (family, protocol) == (AF_NETLINK, NETLINK_ROUTE) =>
+            {
+                NETWORK_STATE
+            }
+            _ => return Err(hindrance),
+        };
+        self.reads.record(Path::new(state), Access::Entries).map(|()| Verdict::Continue)
+    }
+
+    fn decide_for_any_program(
         &mut self,
         tracee: Tracee,
         call: &SystemCall,

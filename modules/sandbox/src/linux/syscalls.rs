@@ -15,7 +15,7 @@ const HARMLESS: &[i64] = &[
     SYS_fstat, SYS_fstatfs, SYS_fgetxattr, SYS_flistxattr, SYS_ftruncate, SYS_splice, SYS_tee,
     SYS_copy_file_range, SENDFILE, FADVISE, SYS_getcwd, SYS_fchdir, SYS_umask, SYS_eventfd2,
     SYS_signalfd4, SYS_memfd_create,
-    // Stream sockets, which can only be connected to each other.
+    // Sockets, which are connected to each other or were allowed for a query.
     SYS_sendto, SYS_sendmsg, SYS_recvfrom, SYS_recvmsg, SYS_shutdown, SYS_getsockname,
     SYS_getpeername, SYS_getsockopt,
     // Memory.
