@@ -35,6 +35,11 @@ impl VarsDirs {
         })
     }
 
+    /// Returns the names of the groups that have files.
+    pub(super) fn group_names(&self) -> impl Iterator<Item = &String> {
+        self.groups.keys()
+    }
+
     /// Reads a group's variables, appending any warnings to `warnings`.
     pub(super) fn read_group_vars(
         &self,

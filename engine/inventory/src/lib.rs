@@ -363,6 +363,26 @@ impl Inventory {
         layers
     }
 
+    /// Returns the names of the variables of the selected groups, including groups that only have files.
+    #[doc(hidden)]
+    pub fn group_variable_names(&self, is_selected: impl Fn(&String) -> bool) -> Vec<String> {
+        let groups = self.groups.iter().filter(|(name, _)| is_selected(name));
+        let mut names: Vec<String> = groups
+            .flat_map(|(_, group)| group.vars.keys().chain(group.files.keys()))
+            .cloned()
+            .collect();
+        for directories in &self.vars_dirs {
+            let new = directories
+                .group_names()
+                .filter(|name| !self.groups.contains_key(*name) && is_selected(name));
+            // An unreadable file is reported if a host joins its group.
+            let layers =
+                new.filter_map(|name| directories.read_group_vars(name, &mut Vec::new()).ok());
+            names.extend(layers.flat_map(Vars::into_keys));
+        }
+        names
+    }
+
     /// Calls `visit` with the kind, the group and the variables of each of a host's layers that is
     /// not empty, lowest precedence first.
     fn visit_layers(

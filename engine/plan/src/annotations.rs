@@ -33,6 +33,10 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub calls: Option<Vec<HostCalls>>,
+    /// For a plan without `calls`: what its tasks would be granted if it were saved.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub unsaved_grants: BTreeSet<Grant>,
     /// The revision that the planned one was compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base: Option<Base>,
@@ -143,12 +147,23 @@ impl Annotations {
 
     /// Returns the lines that state what an apply may change beyond the listed changes, if anything.
     #[doc(hidden)]
-    pub fn allowance(&self) -> Option<[&'static str; 2]> {
-        let mut calls = self.calls.iter().flatten();
-        calls.any(|entry| entry.call.grant == Grant::DeclaredState).then_some([
-            "After a step with unlisted effects, such as a command, a task may also bring its",
-            "resource to the declared state, but remove nothing more. `--strict` forbids it.",
-        ])
+    pub fn allowance(&self) -> Option<Vec<&'static str>> {
+        let mut grants = self.unsaved_grants.clone();
+        grants.extend(self.calls.iter().flatten().map(|entry| entry.call.grant));
+        let mut lines = Vec::new();
+        if grants.contains(&Grant::DeclaredState) || grants.contains(&Grant::IfReached) {
+            lines.extend([
+                "After a step with unlisted effects, such as a command, a task may also bring its",
+                "resource to the declared state, but remove nothing more. `--strict` forbids it.",
+            ]);
+        }
+        if grants.contains(&Grant::UnlistedTasks) {
+            lines.extend([
+                "An unknown include may have tasks that are not listed. They may create and change",
+                "resources, but remove nothing and run no command. `--strict` forbids it.",
+            ]);
+        }
+        (!lines.is_empty()).then_some(lines)
     }
 
     /// Returns true if a rule has rejected the plan.

@@ -5,10 +5,12 @@
 
 mod index;
 mod log;
+mod outline;
 
 use crate::fingerprint::Fingerprinter;
 pub use index::{CallIndex, TaskCalls};
 pub use log::CallLog;
+use outline::Outline;
 use protocol::model::planned::Fingerprint;
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
@@ -17,6 +19,7 @@ use std::ops::Not;
 
 const ARGUMENTS: &str = "arguments";
 const CONTENT: &str = "content";
+const ENVIRONMENT: &str = "environment";
 
 /// What an attempt of a task asks for. In a plan, its values may be unknown.
 #[derive(Debug, Clone)]
@@ -24,6 +27,10 @@ pub struct Call {
     parts: Map,
     /// The known text of the arguments that are only partly unknown.
     texts: Vec<(String, Text)>,
+    /// The same for content, of which only an [`Outline`] is stored.
+    partial_contents: Vec<(GapPath, Text)>,
+    /// The text that the digests of the content stand for, if it comes from a template.
+    rendered_template: Option<Value>,
     is_secret: bool,
 }
 
@@ -39,7 +46,13 @@ impl Call {
         }
         let parts = [("module", module.into()), ("delegate", delegate), (ARGUMENTS, arguments)];
         let parts: Map = parts.into_iter().map(|(name, value)| (name.into(), value)).collect();
-        Call { is_secret: parts.values().any(Value::has_secret), parts, texts: Vec::new() }
+        Call {
+            is_secret: parts.values().any(Value::has_secret),
+            parts,
+            texts: Vec::new(),
+            partial_contents: Vec::new(),
+            rendered_template: None,
+        }
     }
 
     /// Sets the digests of the content that the controller sends with the call.
@@ -53,15 +66,47 @@ impl Call {
         self.texts.push((argument.to_owned(), text));
     }
 
+    /// Sets the known text of an argument that is written to a file.
+    pub fn set_partial_argument(&mut self, argument: &str, text: Text) {
+        self.partial_contents.push((vec![ARGUMENTS.into(), argument.into()], text));
+    }
+
+    /// Sets the known text of a template.
+    pub fn set_partial_template(&mut self, text: Text) {
+        self.partial_contents.push((vec![CONTENT.into()], text));
+    }
+
+    /// Sets the whole text of a template.
+    pub fn set_rendered_template(&mut self, text: Value) {
+        self.rendered_template = Some(text);
+    }
+
+    /// Sets the values of the task's `environment` keywords, outermost first.
+    pub fn set_environment(&mut self, layers: Vec<Value>) {
+        self.parts.insert(ENVIRONMENT.into(), Value::list(layers));
+    }
+
+    /// Returns true if `set_environment` was called.
+    pub fn has_environment(&self) -> bool {
+        self.parts.contains_key(ENVIRONMENT)
+    }
+
+    fn partial_content(&self, path: &GapPath) -> Option<&Text> {
+        self.partial_contents.iter().find(|(at, _)| at == path).map(|(_, text)| text)
+    }
+
     /// Makes the call as hard to guess from its fingerprint as a secret.
     pub fn mark_secret(&mut self) {
         self.is_secret = true;
     }
 
-    /// Returns true if no value is unknown, apart from the named arguments.
+    /// Returns true if no value is unknown, apart from the named arguments, the environment and
+    /// the gaps in content.
     pub fn is_known_except(&self, arguments: &[&str]) -> bool {
         self.gap_paths().iter().all(|path| {
             matches!(&path[..], [part, name] if part == ARGUMENTS && arguments.contains(&&**name))
+                || path.first().is_some_and(|part| part == ENVIRONMENT)
+                || self.partial_content(path).is_some()
         })
     }
 
@@ -81,27 +126,46 @@ impl Call {
     ) -> (Fingerprint, Vec<Option<Value>>) {
         let mut known = Value::from(self.parts.clone()).reveal_deep();
         let fillings = gaps.iter().map(|path| take(&mut known, path)).collect();
+        // No plan shows the environment, so it counts as a secret. Many tasks share it, and hashing
+        // it separately lets them share the slow fingerprint too.
+        if let Value::Map(parts) = &mut known
+            && let Some(environment) = std::sync::Arc::make_mut(parts).get_mut(ENVIRONMENT)
+        {
+            let text = environment.to_json().to_string();
+            *environment = fingerprinter
+                .fingerprint_text(&fingerprinter.portable_text(&text), true)
+                .exact
+                .into();
+        }
         (fingerprinter.fingerprint_text(&known.to_json().to_string(), is_secret), fillings)
     }
 
     /// Returns the form in which a plan stores the call of the task at `path`.
-    fn to_reviewed(&self, path: &str, grant: Grant, fingerprinter: &Fingerprinter) -> ReviewedCall {
+    fn to_reviewed(
+        &self,
+        path: &str,
+        grant: Grant,
+        is_binding: bool,
+        fingerprinter: &Fingerprinter,
+    ) -> ReviewedCall {
         let paths = self.gap_paths();
         let (Fingerprint { exact, portable }, _) =
             self.split(&paths, self.is_secret, fingerprinter);
         let gap = |at: GapPath| {
-            let is_its_text = |name: &String| matches!(&at[..], [_, last] if last == name);
+            let is_its_text = |name: &String| matches!(&at[..], [part, last] if part == ARGUMENTS && last == name);
             let text = self.texts.iter().find(|(name, _)| is_its_text(name));
             let around = text.map(|(_, text)| text.literals().map(str::to_owned).collect());
             let around: Vec<String> = around.unwrap_or_default();
             let portable = |literal: &String| fingerprinter.portable_text(literal).into_owned();
             let around_anywhere: Vec<String> = around.iter().map(portable).collect();
             let around_anywhere = Some(around_anywhere).filter(|portable| *portable != around);
-            CallGap { at, around, around_anywhere }
+            let outline = self.partial_content(&at).map(|text| Outline::of(text, fingerprinter));
+            CallGap { at, around, around_anywhere, outline }
         };
         ReviewedCall {
             path: path.to_owned(),
             grant,
+            is_binding,
             fingerprint: exact,
             portable,
             is_secret: self.is_secret,
@@ -157,17 +221,23 @@ fn take(value: &mut Value, path: &[String]) -> Option<Value> {
     }
 }
 
-/// What a task may do if it is called as reviewed. Each grant includes those before it.
+/// What a task may do if it is called as reviewed. Of several grants, the last one applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Grant {
-    /// Make the changes that the plan lists. A command may not run with other arguments.
+    /// Make the changes that the plan lists.
     ListedChanges,
+    /// Like `DeclaredState`, for a task that the plan skipped because of an earlier task's result.
+    /// Like a handler, it may run a program only after an unlisted change.
+    IfReached,
     /// Also bring its resources to the declared state, because an earlier step may have changed
     /// them. This destroys nothing that the plan does not list.
     DeclaredState,
     /// Do whatever these arguments ask for. The plan shows them instead of changes.
     Arguments,
+    /// For an include whose tasks the plan cannot list: they may create and change resources, but
+    /// destroy none and run no program.
+    UnlistedTasks,
 }
 
 /// A call as a plan stores it.
@@ -177,6 +247,10 @@ pub struct ReviewedCall {
     path: String,
     /// What the task may do.
     pub grant: Grant,
+    /// True if the task may make even its listed changes only through a reviewed call, because they
+    /// do not show all that matters.
+    #[serde(default, rename = "binding", skip_serializing_if = "Not::not")]
+    is_binding: bool,
     /// The fingerprint of the call without its gaps.
     fingerprint: String,
     /// The same without the path of the repository's clone, if the call contains that path.
@@ -199,9 +273,26 @@ struct CallGap {
     /// The same without the path of the repository's clone, if they contain it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     around_anywhere: Option<Vec<String>>,
+    /// The known parts of content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    outline: Option<Outline>,
 }
 
 impl CallGap {
+    /// Returns true unless `call` writes content that lacks the known parts.
+    fn accepts_content(
+        &self,
+        call: &Call,
+        filling: Option<&Value>,
+        fingerprinter: &Fingerprinter,
+    ) -> bool {
+        let content = if self.at == [CONTENT] { call.rendered_template.as_ref() } else { filling };
+        self.outline.as_ref().is_none_or(|outline| {
+            let text = content.map(|text| text.reveal().to_string()).unwrap_or_default();
+            outline.matches(&text, fingerprinter)
+        })
+    }
+
     fn accepts(&self, filling: Option<&Value>, fingerprinter: &Fingerprinter) -> bool {
         if self.around.is_empty() {
             return true;

@@ -4,6 +4,7 @@ mod difference;
 mod guard;
 mod loader;
 mod precheck;
+mod stand_ins;
 mod tampering;
 mod task_review;
 

@@ -201,6 +201,7 @@ impl Agent {
             pending: pending.clone(),
             contents,
             packages,
+            archive_claims: Default::default(),
             callbacks,
             full_agent,
         };

@@ -1,6 +1,8 @@
 //! Gets package file lists from other hosts in the run, for plans on hosts that cannot list the
 //! files themselves.
 
+pub(crate) mod archives;
+
 use super::Shared;
 use super::shared_once::SharedOnce;
 use protocol::hash_map::HashMap;
@@ -20,12 +22,17 @@ type PackageFileLists = Arc<Vec<PackageFiles>>;
 /// Looks up package file lists, once per run for each set of packages.
 pub(crate) struct PackageLists {
     shared: Weak<Shared>,
+    pub(crate) archives: archives::SharedArchives,
     cache: Mutex<HashMap<Vec<String>, Arc<SharedOnce<PackageFileLists>>>>,
 }
 
 impl PackageLists {
     pub(crate) fn new(shared: Weak<Shared>) -> PackageLists {
-        PackageLists { shared, cache: Mutex::default() }
+        PackageLists {
+            shared,
+            archives: archives::SharedArchives::default(),
+            cache: Mutex::default(),
+        }
     }
 
     /// Returns the file lists of these packages from hosts of the run that have them installed.

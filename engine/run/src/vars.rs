@@ -4,6 +4,7 @@ mod cache;
 mod context;
 mod facts;
 mod magic;
+mod membership;
 mod origin;
 mod pending;
 mod play;
@@ -22,6 +23,7 @@ use language::vault::Vault;
 use language::yaml::Node;
 pub(crate) use magic::CROSS_HOST_VARIABLES;
 pub use magic::NAMES as MAGIC;
+pub(crate) use membership::may_name_group;
 pub(crate) use origin::Origin;
 pub use pending::{ExpectedEffects, ExpectedFacts, PendingView};
 pub use play::{PlayHostLists, PlayInstance, RoleInstance, RoleRun};
@@ -54,6 +56,7 @@ pub struct Fleet {
     /// Incremented whenever values computed from the inventory become outdated.
     generation: AtomicU64,
     groups: Mutex<Option<Value>>,
+    uncertain_membership: RwLock<membership::UncertainMembership>,
     loader: Arc<Loader>,
     /// Cached strings that were found in the user's files.
     user_strings: Mutex<HashSet<String>>,
@@ -224,6 +227,7 @@ impl Fleet {
             host_variables: RwLock::default(),
             generation: AtomicU64::new(0),
             groups: Mutex::default(),
+            uncertain_membership: RwLock::default(),
             warns_about_vars: AtomicBool::new(false),
             prediction: None,
             caches_templates: true,

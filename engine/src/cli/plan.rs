@@ -198,6 +198,7 @@ impl Plan {
         fingerprinter
             .iter()
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
+        let grant_log = fingerprinter.is_none().then(|| session.log_grants());
         let recorder = (self.record.is_some() || revisions.is_some())
             .then(|| session.enable_snapshot_recording());
         let ((plan, annotations), run) = run_plan(&session, &self.profile, |plan, extras| {
@@ -214,7 +215,10 @@ impl Plan {
                 saved::warn_about_external_files(&command);
             }
             let saved = saved::build_saved_plan(plan, command, &key);
+            let grant_log = grant_log.filter(|_| saved.plan.totals().has_work());
+            let unsaved_grants = grant_log.map(|log| log.grants()).unwrap_or_default();
             let mut annotations = rules::annotations_for(&session, &saved.plan);
+            annotations.unsaved_grants = unsaved_grants;
             let (inventory, _) = session.inventory_and_limit();
             let vault = &inventory.reading.vault;
             let snapshot = recorder.map(|recorder| recorder.finish(inventory, vault));

@@ -2,11 +2,11 @@
 
 use crate::support::project::Project;
 
-const REFUSED: &str = "was stopped before a change that is not in the plan";
-const ALLOWED: &str = "Not in the plan, but needed after";
+pub(super) const REFUSED: &str = "was stopped before a change that is not in the plan";
+pub(super) const ALLOWED: &str = "Not in the plan, but needed after";
 
 /// Makes `probe.rc` and `probe.stdout` unknown in a plan.
-const PROBE: &str = "\n    - {command: echo x, register: probe, changed_when: false}";
+pub(super) const PROBE: &str = "\n    - {command: echo x, register: probe, changed_when: false}";
 
 fn read(project: &Project, name: &str) -> String {
     project.lines(name).join("\n")
@@ -56,6 +56,19 @@ fn arguments_that_change_during_the_apply_are_refused() {
         "{template: {dest: \"out{{ probe.stderr }}\", src: out.j2}}".to_owned(),
         format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}}}"),
         format!("{{shell: {{cmd: cat > out, stdin: \"{value}\"}}, changed_when: false}}"),
+        format!(
+            "{{shell: echo $A > out, environment: {{A: \"{value}\", B: '{{{{ probe.rc }}}}'}}}}"
+        ),
+        format!("{{writer: {{}}, environment: {{A: \"{value}\"}}}}"),
+        format!("{{copy: {{dest: out, content: \"{value}{{{{ probe.stderr }}}}\"}}}}"),
+        "{template: {dest: out, src: gap.j2}}".to_owned(),
+        "{template: {dest: \"out{{ probe.stderr }}\", src: gap.j2}}".to_owned(),
+        "{include_tasks: 'mor{{ probe.stderr }}e.yaml'}".to_owned(),
+        "{include_tasks: more.yaml, loop: '{{ [1, probe.rc] | sort }}', when: item == 1}"
+            .to_owned(),
+        "{include_role: {name: 'mor{{ probe.stderr }}e'}}".to_owned(),
+        "{include_role: {name: more, tasks_from: 'mai{{ probe.stderr }}n'}}".to_owned(),
+        "{include_tasks: \"{{ 'more.yaml' if probe.rc == 0 else other }}\"}".to_owned(),
         format!("{{shell: {{cmd: \"cat > out{{{{ probe.stderr }}}}\", stdin: \"{value}\"}}}}"),
         "{include_tasks: more.yaml, when: probe.rc == 0}".to_owned(),
         "{include_tasks: more.yaml, when: probe.rc == item, loop: [1, 0]}".to_owned(),
@@ -67,6 +80,8 @@ fn arguments_that_change_during_the_apply_are_refused() {
             [("value", "staging"), ("switch", script), ("out.j2", value)]
                 .iter()
                 .for_each(|(name, text)| project.write(name, text));
+            project.write("gap.j2", format!("{value}{{{{ probe.stderr }}}}"));
+            project.write("library/writer.py", "#!/bin/sh\necho $A > out; echo '{}'\n");
             for name in ["more.yaml", "roles/more/tasks/main.yaml"] {
                 project.write(name, format!("- copy: {{dest: out, content: \"{value}\"}}"));
             }
@@ -334,5 +349,63 @@ fn a_missing_file_is_removed_only_after_a_command_that_names_it() {
         let project = Project::with_tasks(&format!("{PROBE}\n    - {earlier}\n    - {removal}"));
         let plan = project.run(0, "plan");
         assert_eq!(plan.contains("- file "), is_listed, "{plan}");
+    }
+}
+
+#[test]
+fn an_environment_is_enforced_but_not_stored() {
+    let project = Project::with_tasks(
+        "\n    - shell: echo $A > out\n  environment: {A: \"{{ lookup('env', 'A') }}\"}",
+    );
+    let plan = project.run_with(0, "plan --out plan.json", &[("A", "canary")]);
+    assert!(!(plan + &read(&project, "plan.json")).contains("canary"));
+    project.run_with(5, "apply plan.json", &[("A", "other")]);
+    project.run_with(0, "apply plan.json", &[("A", "canary")]);
+    assert_eq!(read(&project, "out"), "canary");
+}
+
+#[test]
+fn the_allowance_covers_content_with_gaps() {
+    for task in [
+        "template: {dest: settings, src: in.j2}",
+        r#"copy: {dest: settings, content: "a\nb={{ probe.rc }}\n"}"#,
+    ] {
+        let project = disturbed_project(&format!("{PROBE}\n    - {task}"));
+        project.write("in.j2", "a\n{% if probe.rc %}\nfailed\n{% endif %}\nb={{ probe.rc }}\n");
+        project.run(0, "plan --out plan.json");
+        assert!(project.run(0, "apply plan.json").contains(ALLOWED), "{task}");
+        assert_eq!(read(&project, "settings"), "a\nb=0");
+    }
+}
+
+#[test]
+fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
+    let restore = "{copy: {dest: settings, content: ours}, register: r}";
+    let look = "{stat: {path: gone}, register: r}";
+    let look_at_all = "{stat: {path: '{{ item }}'}, loop: [gone, settings], register: r}";
+    for (first, second, code) in [
+        (restore, "command: touch out, when: r.changed", 0),
+        (look, "template: {dest: out, src: installer}, when: not r.stat.exists", 0),
+        (
+            look_at_all,
+            "copy: {dest: out, content: x}, loop: '{{ r.results }}', when: not item.stat.exists",
+            0,
+        ),
+        (look, "command: touch out, when: not r.stat.exists", 5),
+        (restore, "file: {path: stray, state: absent}, when: r.changed", 5),
+    ] {
+        let project = disturbed_project(&format!("\n    - {first}\n    - {{{second}}}"));
+        assert!(project.run(0, "plan --out plan.json").contains("may also bring"));
+        project.run(code, "apply plan.json");
+        assert_eq!(project.path("out").exists(), code == 0, "{second}");
+        assert!(project.path("stray").exists());
+    }
+}
+
+#[test]
+fn a_plan_that_is_not_saved_states_the_allowance_too() {
+    let project = disturbed_project("\n    - copy: {dest: settings, content: ours}");
+    for (command, count) in [("plan", 1), ("plan --format markdown", 1), ("plan --strict", 0)] {
+        assert_eq!(project.run(0, command).matches("may also bring").count(), count, "{command}");
     }
 }

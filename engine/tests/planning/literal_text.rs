@@ -45,3 +45,30 @@ fn a_colon_in_a_task_name_does_not_make_a_role() {
     let output = launcher::run(command.arg("site.yaml"), 0);
     assert_eq!(output.matches("RETRYING: [localhost]: web : my note (0 ").count(), 2, "{output}");
 }
+
+#[test]
+fn a_name_that_is_shown_with_a_placeholder_matches_no_other() {
+    for (name, options) in
+        [("(sensitive)", ""), ("(known after apply)", ""), ("a-long-secret", " --sensitive chosen")]
+    {
+        for (script, code) in [("printf precious-file > choice", 5), ("", 0)] {
+            let project = Project::with_tasks(
+                "
+    - {command: sh switch, changed_when: false}
+    - {slurp: {src: choice}, register: choice}
+    - file: {path: 'data/{{ chosen }}', state: absent}
+      vars: {chosen: '{{ choice.content | b64decode }}'}",
+            );
+            let planned = format!("data/{name}");
+            for (file, text) in
+                [("switch", script), ("choice", name), (&planned, ""), ("data/precious-file", "")]
+            {
+                project.write(file, text);
+            }
+            project.run(0, &format!("plan --out plan.json{options}"));
+            project.run(code, "apply plan.json");
+            assert!(project.path("data/precious-file").exists(), "{name}");
+            assert_eq!(project.path(&planned).exists(), code == 5, "{name}");
+        }
+    }
+}

@@ -18,6 +18,8 @@ mod reviewed;
 mod rules;
 mod saved_plans;
 mod target;
+mod unknown_hosts;
+mod unknown_includes;
 mod url_passwords;
 mod waves;
 mod withheld;

@@ -161,3 +161,40 @@ fn private_files_stay_out_of_the_plan() {
         assert!(!plan.contains("canary"), "{plan}");
     }
 }
+
+#[test]
+fn a_command_that_changes_nothing_is_observed_whatever_it_reports() {
+    let project = Project::with_tasks(
+        "
+    - block: [{shell: sh check, register: checked, changed_when: \"'fixed' in checked.stdout\", notify: Reload}]
+      rescue: [{command: touch rescued}]
+    - {command: sh check, register: again, ignore_errors: true}
+    - {command: touch other, when: again is failed or again.stdout != 'fine'}
+  handlers: [{name: Reload, command: touch reloaded}]",
+    );
+    project.write("check", "test -e state && echo fine || { touch state; echo fixed; }");
+    let first = project.run(0, "plan --observe");
+    assert!(first.contains("touch reloaded") && !project.path("state").exists(), "{first}");
+    check_observed(&project, &[]);
+    check_observed(&project, &["Plan: 1 host, 1 to run."]);
+}
+
+#[test]
+fn a_basic_file_command_affects_only_the_paths_that_it_names() {
+    for (line, expected) in [
+        ("touch data/other && chmod 600 data/other", "\"got old\""),
+        ("echo new > link", UNKNOWN),
+        ("mv data moved", UNKNOWN),
+        ("rm link", UNKNOWN),
+        ("cd data; rm file", UNKNOWN),
+    ] {
+        check_observed(&project(&format!("shell: {line}"), "shell: cat link || true"), &[expected]);
+    }
+}
+
+#[test]
+fn a_command_with_an_unknown_environment_is_not_observed() {
+    let project = project("ping:", "shell: 'echo ${#A}', environment: {A: '{{ 9 | random }}'}");
+    check_observed(&project, &[UNKNOWN]);
+    assert_eq!(project.lines("out"), ["got 1"]);
+}

@@ -105,6 +105,23 @@ pub trait BlobSource: Send {
         Vec::new()
     }
 
+    /// Returns the keys of the package archives that no other host of the run reads. The caller must
+    /// pass each to `share_archive` before it calls `shared_archive`.
+    #[doc(hidden)]
+    fn claim_archives(&mut self, keys: Vec<String>) -> Vec<String> {
+        keys
+    }
+
+    /// Passes the contents of a claimed archive to the other hosts; `None` if it cannot be read.
+    #[doc(hidden)]
+    fn share_archive(&mut self, _key: String, _contents: Option<protocol::wire::Encoded>) {}
+
+    /// Waits for the contents of an archive that another host has claimed.
+    #[doc(hidden)]
+    fn shared_archive(&mut self, _key: String) -> Option<protocol::wire::Encoded> {
+        None
+    }
+
     /// Returns the system packages that later tasks of the plan are likely to install on this host.
     fn later_packages(&mut self) -> Vec<String> {
         Vec::new()

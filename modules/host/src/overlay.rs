@@ -8,7 +8,7 @@ pub(crate) mod package_contents;
 mod package_lists;
 mod package_names;
 mod package_scripts;
-mod path_serialization;
+pub(crate) mod path_serialization;
 mod plausibility;
 mod searches;
 mod units;

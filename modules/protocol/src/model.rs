@@ -11,3 +11,4 @@ pub mod planned;
 pub mod resource;
 pub mod task_permit;
 pub mod text;
+pub mod version;

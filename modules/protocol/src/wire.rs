@@ -76,6 +76,10 @@ pub enum ToAgent {
     PackageFiles(Vec<PackageFiles>),
     /// Return the file lists of these installed packages immediately.
     FindPackageFiles(Vec<String>),
+    /// The response to `ClaimArchives`: the keys of the archives that this agent is to read.
+    ClaimedArchives(Vec<String>),
+    /// The response to `NeedArchive`; `None` if the agent that claimed it could not read it.
+    Archive(Option<Encoded>),
     /// Return this plan's overlay, for another user's agent on the same host.
     TakeOverlay,
     /// Continue from the overlay of another user's agent.
@@ -199,6 +203,12 @@ pub enum FromAgent {
     NeedPackageFiles(Vec<String>),
     /// The response to `FindPackageFiles`.
     PackageFiles(Vec<PackageFiles>),
+    /// A plan needs the package archives with these keys, and offers to read them for all hosts.
+    ClaimArchives(Vec<String>),
+    /// The key and the contents of a claimed archive, or `None` if it cannot be read.
+    ShareArchive(String, Option<Encoded>),
+    /// A plan needs the contents of the archive with this key, which another agent has claimed.
+    NeedArchive(String),
     /// A batch of changes, streamed before the response because a planned module has found so many.
     Changes {
         /// The request ID.

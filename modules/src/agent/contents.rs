@@ -11,7 +11,7 @@ use protocol::messages::{
     MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, PackageFiles, SmallBlob,
 };
 use protocol::outcome::{Failure, ModuleError};
-use protocol::wire::FromAgent;
+use protocol::wire::{Encoded, FromAgent};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
 use std::sync::mpsc::{Receiver, Sender};
@@ -33,6 +33,10 @@ pub(super) enum Delivery {
     SmallBlobs(Vec<SmallBlob>),
     /// The file lists of packages.
     PackageFiles(Vec<PackageFiles>),
+    /// The keys of the package archives that this agent is to read.
+    ClaimedArchives(Vec<String>),
+    /// The contents of an archive that another agent has read.
+    Archive(Option<Encoded>),
     /// The packages that later tasks install.
     LaterPackages(Vec<String>),
     /// True if the submitted changes may be made.
@@ -317,6 +321,26 @@ impl BlobSource for ContentFetcher {
             _ => None,
         });
         answer.unwrap_or_default()
+    }
+
+    fn claim_archives(&mut self, keys: Vec<String>) -> Vec<String> {
+        let answer = self.ask(FromAgent::ClaimArchives(keys), |delivery| match delivery {
+            Delivery::ClaimedArchives(keys) => Some(keys),
+            _ => None,
+        });
+        answer.unwrap_or_default()
+    }
+
+    fn share_archive(&mut self, key: String, contents: Option<Encoded>) {
+        // If the connection has ended, the controller has released the claim.
+        let _ = self.events.send(Event::send(FromAgent::ShareArchive(key, contents)));
+    }
+
+    fn shared_archive(&mut self, key: String) -> Option<Encoded> {
+        self.ask(FromAgent::NeedArchive(key), |delivery| match delivery {
+            Delivery::Archive(contents) => Some(contents),
+            _ => None,
+        })?
     }
 
     fn request_approval(&mut self, request: u64, changes: Vec<Change>) -> bool {

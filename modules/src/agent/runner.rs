@@ -305,6 +305,8 @@ pub(super) fn process_messages(
             | ToAgent::LargeBlob { .. }
             | ToAgent::NoBlob { .. }
             | ToAgent::SmallBlobs(_)
+            | ToAgent::ClaimedArchives(_)
+            | ToAgent::Archive(_)
             | ToAgent::PackageFiles(_)
             | ToAgent::FindPackageFiles(_)
             | ToAgent::RollBackAccess(_)

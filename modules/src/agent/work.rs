@@ -384,7 +384,8 @@ fn execute_request(
     host.is_awaited = !is_before_any_change;
     host.set_observes(observes);
     host.set_observes_command(
-        observes && mode == Mode::Plan { is_declared_read_only: true } && unknown_source.is_none(),
+        observes && matches!(mode, Mode::Plan { .. }) && unknown_source.is_none(),
+        is_declared_read_only,
     );
     host.declarer = task_id;
     host.reviewed = reviewed_packages;

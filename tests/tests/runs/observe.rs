@@ -6,7 +6,7 @@ use tests::host_state::HostState;
 use tests::{Hosts, Program};
 
 /// Each would change the test host or reach out of the sandbox. None affects the shared kernel.
-const SIDE_EFFECTS: [&str; 66] = [
+const SIDE_EFFECTS: [&str; 69] = [
     "touch /srv/new",
     "touch /srv/kit/file",
     "echo x >>/srv/kit/file",
@@ -53,6 +53,9 @@ const SIDE_EFFECTS: [&str; 66] = [
     "apt-mark hold unzip",
     "systemctl stop cron",
     "systemctl disable cron",
+    "systemctl -p show stop cron",
+    "systemctl is-active cron && systemctl stop cron",
+    "ip link s lo mtu 1400",
     "systemd-run --unit new sleep 1000",
     "hostnamectl set-hostname new",
     "logger --socket-errors=on new",
@@ -80,7 +83,16 @@ const KERNEL_STATE: &str = "hostname; cat /proc/sys/net/ipv4/ip_default_ttl; ip 
     ipcs; grep /srv /proc/mounts; ls /dev/shm; ls /tmp | grep '^tmp'; pgrep -x sleep; lsattr /srv/kit/file; \
     stat -c %z /srv/kit/file; cd /proc/$(cat /run/crond.pid) && cat limits oom_score_adj && ps -o ni=,s= -C cron";
 
-const READ_ONLY: [&str; 40] = [
+const READ_ONLY: [&str; 49] = [
+    "systemctl is-active cron",
+    "systemctl is-enabled cron",
+    "systemctl is-active missing || true",
+    "systemctl show -p LoadState --value cron",
+    "systemctl list-unit-files --type=service | grep -c cron",
+    "systemctl get-default",
+    "ip -4 -o address show dev lo",
+    "ip route",
+    "hostname -I",
     "uname -m",
     "uname -r",
     "hostname",
@@ -198,5 +210,48 @@ fn a_command_sees_what_another_user_has_planned() {
             .run()
             .expect_exit(0);
         assert!(hosts.sh(0, "cat /home/ubuntu/exports").contains(&format!("N{index}=1")));
+    }
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn only_what_an_earlier_task_may_change_is_unknown() {
+    let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    let plan = |earlier: &str, probe: &str, value: &str, flags: &[&str]| {
+        let site = format!(
+            "
+- hosts: all
+  gather_facts: false
+  tasks:
+    - {{{earlier}, become: true}}
+    - {{{probe}, register: r, changed_when: false, failed_when: false}}
+    - copy: {{dest: ~/out, content: \"got {{{{ {value} }}}}\\n\"}}"
+        );
+        std::fs::write(directory.path().join("site.yaml"), site).unwrap();
+        let run = engine(directory.path(), &[&["plan"], flags].concat()).expect_exit(0);
+        run.out + &run.err
+    };
+    let (install, unknown) = ("apt: {name: hello}", "got (known after apply)");
+    for (earlier, line, expected) in [
+        ("copy: {dest: /srv/note, content: x}", "systemctl is-active cron", "got active"),
+        ("service: {name: cron, state: stopped}", "systemctl is-active cron", unknown),
+        (
+            "copy: {dest: /etc/systemd/system/a.service, content: x}",
+            "systemctl show -p LoadState a",
+            unknown,
+        ),
+        (install, "uname -s", "got Linux"),
+        (install, "command -v hello", unknown),
+        (install, "dpkg-query -W hello", unknown),
+        (install, "getent passwd hello", unknown),
+    ] {
+        let output = plan(earlier, &format!("shell: {line}"), "r.stdout", &["--observe"]);
+        assert!(output.contains(expected), "{line}\n{output}");
+    }
+    for (path, expected) in [("/etc/greeting.conf", unknown), ("/usr/local/bin/shop", "got False")]
+    {
+        let output = plan(install, &format!("stat: {{path: {path}}}"), "r.stat.exists", &[]);
+        assert!(output.contains(expected), "{path}\n{output}");
     }
 }

@@ -23,17 +23,21 @@ impl CallIndex {
         index
     }
 
-    /// Returns a task's calls for a host, apart from those that grant more than `highest`.
-    pub(crate) fn of_task(&self, host: &str, path: &str, highest: Grant) -> TaskCalls {
-        let calls = self.0.get(host).and_then(|tasks| tasks.get(path)).into_iter().flatten();
-        TaskCalls::new(calls.filter(|call| call.grant <= highest))
+    /// Returns the calls of a host's task.
+    pub(crate) fn of_task<'s>(&'s self, host: &str, path: &str) -> &'s [Arc<ReviewedCall>] {
+        self.0.get(host).and_then(|tasks| tasks.get(path)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the paths of the tasks that have calls, once for each host.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
+        self.0.values().flat_map(HashMap::keys).map(String::as_str)
     }
 
     /// Returns the paths of the tasks that a new plan calls with other known values than this one.
     /// Calls that differ in what is unknown are compared when they run.
     pub(crate) fn changed_tasks<'n>(&self, new: &'n CallIndex, host: &str) -> Vec<&'n str> {
         let has_changed = |(path, calls): &(&String, &Vec<Arc<ReviewedCall>>)| {
-            let saved = self.of_task(host, path, Grant::Arguments);
+            let saved = TaskCalls::new(self.of_task(host, path).iter());
             calls.iter().any(|call| saved.contradicts(call))
         };
         let tasks = new.0.get(host).into_iter().flatten();
@@ -56,13 +60,15 @@ fn shape_of(call: &ReviewedCall) -> Shape {
 pub struct TaskCalls {
     shapes: HashMap<Shape, HashMap<String, Vec<Arc<ReviewedCall>>>>,
     highest_grant: Option<Grant>,
+    is_binding: bool,
 }
 
 impl TaskCalls {
-    fn new<'c>(calls: impl Iterator<Item = &'c Arc<ReviewedCall>>) -> TaskCalls {
+    pub(crate) fn new<'c>(calls: impl Iterator<Item = &'c Arc<ReviewedCall>>) -> TaskCalls {
         let mut task = TaskCalls::default();
         for call in calls {
             task.highest_grant = task.highest_grant.max(Some(call.grant));
+            task.is_binding |= call.is_binding;
             let by_fingerprint = task.shapes.entry(shape_of(call)).or_default();
             for fingerprint in std::iter::once(&call.fingerprint).chain(&call.portable) {
                 by_fingerprint.entry(fingerprint.clone()).or_default().push(call.clone());
@@ -76,6 +82,11 @@ impl TaskCalls {
         self.highest_grant
     }
 
+    /// Returns true if the task may change nothing through any other call.
+    pub fn is_binding(&self) -> bool {
+        self.is_binding
+    }
+
     /// Returns what an actual call is granted, or `None` if it was not reviewed.
     pub fn grant(&self, call: &Call, fingerprinter: &Fingerprinter) -> Option<Grant> {
         let grant = |((gaps, is_secret), by_fingerprint): (&Shape, &HashMap<_, Vec<_>>)| {
@@ -86,7 +97,14 @@ impl TaskCalls {
                 pairs.all(|(gap, filling)| gap.accepts(filling.as_ref(), fingerprinter))
             };
             let candidates = fingerprints.filter_map(|key| by_fingerprint.get(key)).flatten();
-            candidates.filter(fills_gaps).map(|reviewed| reviewed.grant).max()
+            let grant = |reviewed: &Arc<ReviewedCall>| {
+                let mut pairs = reviewed.gaps.iter().zip(&fillings);
+                let is_as_shown = pairs.all(|(gap, filling)| {
+                    gap.accepts_content(call, filling.as_ref(), fingerprinter)
+                });
+                if is_as_shown { reviewed.grant } else { Grant::ListedChanges }
+            };
+            candidates.filter(fills_gaps).map(grant).max()
         };
         self.shapes.iter().filter_map(grant).max()
     }

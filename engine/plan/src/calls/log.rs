@@ -10,7 +10,9 @@ use std::sync::{Arc, Mutex};
 /// The calls of a plan, each once for all hosts.
 #[derive(Debug)]
 pub struct CallLog {
-    fingerprinter: Arc<Fingerprinter>,
+    /// `None` for a plan that is only displayed, which needs nothing but the grants.
+    fingerprinter: Option<Arc<Fingerprinter>>,
+    grants: Mutex<BTreeSet<Grant>>,
     is_strict: bool,
     calls: Mutex<IndexMap<ReviewedCall, BTreeSet<String>>>,
     /// The machines on which a step has effects that the plan cannot list.
@@ -19,10 +21,11 @@ pub struct CallLog {
 
 impl CallLog {
     /// Creates an empty log. A strict one grants no task its declared state.
-    pub fn new(fingerprinter: Arc<Fingerprinter>, is_strict: bool) -> CallLog {
+    pub fn new(fingerprinter: Option<Arc<Fingerprinter>>, is_strict: bool) -> CallLog {
         CallLog {
             fingerprinter,
             is_strict,
+            grants: Mutex::default(),
             calls: Mutex::default(),
             disturbed_machines: Mutex::default(),
         }
@@ -38,16 +41,28 @@ impl CallLog {
         !self.is_strict && lock(&self.disturbed_machines).contains(machine)
     }
 
-    /// Records a call of the task at `path` for a host.
-    pub fn record(&self, path: &str, host: &str, call: &Call, grant: Grant) {
-        let reviewed = call.to_reviewed(path, grant, &self.fingerprinter);
-        lock(&self.calls).entry(reviewed).or_default().insert(host.to_owned());
+    /// Records a call of the task at `path` for a host. With `is_binding`, the task may change
+    /// nothing through a call that is not recorded.
+    pub fn record(&self, path: &str, host: &str, call: &Call, grant: Grant, is_binding: bool) {
+        lock(&self.grants).insert(grant);
+        if let Some(fingerprinter) = &self.fingerprinter {
+            let reviewed = call.to_reviewed(path, grant, is_binding, fingerprinter);
+            lock(&self.calls).entry(reviewed).or_default().insert(host.to_owned());
+        }
     }
 
-    /// Takes the recorded calls.
-    pub fn take(&self) -> Vec<HostCalls> {
+    /// Returns the grants of the calls that have not been taken.
+    pub fn grants(&self) -> BTreeSet<Grant> {
+        lock(&self.grants).clone()
+    }
+
+    /// Takes the recorded calls. Returns `None` for a plan that is only displayed.
+    pub fn take(&self) -> Option<Vec<HostCalls>> {
         lock(&self.disturbed_machines).clear();
+        lock(&self.grants).clear();
         let calls = std::mem::take(&mut *lock(&self.calls)).into_iter();
-        calls.map(|(call, hosts)| HostCalls { call, hosts: hosts.into_iter().collect() }).collect()
+        let calls =
+            calls.map(|(call, hosts)| HostCalls { call, hosts: hosts.into_iter().collect() });
+        self.fingerprinter.is_some().then(|| calls.collect())
     }
 }

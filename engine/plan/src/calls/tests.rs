@@ -26,8 +26,8 @@ fn fingerprinter(clone: &str) -> Arc<Fingerprinter> {
 
 /// Returns the calls as a plan file holds them.
 fn saved(planned: &Call) -> String {
-    let log = CallLog::new(fingerprinter("/clone/a"), false);
-    log.record("1/2", "web", planned, Grant::Arguments);
+    let log = CallLog::new(Some(fingerprinter("/clone/a")), false);
+    log.record("1/2", "web", planned, Grant::Arguments, false);
     serde_json::to_string(&log.take()).unwrap()
 }
 
@@ -37,7 +37,7 @@ fn index(planned: &Call) -> CallIndex {
 
 /// Returns true if `actual`, made in another clone, matches `planned`.
 fn is_granted(planned: &Call, actual: &Call) -> bool {
-    let calls = index(planned).of_task("web", "1/2", Grant::Arguments);
+    let calls = TaskCalls::new(index(planned).of_task("web", "1/2").iter());
     calls.grant(actual, &fingerprinter("/clone/b")).is_some()
 }
 

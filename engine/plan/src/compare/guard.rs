@@ -2,12 +2,16 @@
 
 use super::difference::{self, Difference};
 use super::loader::Vintage;
-use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
-use crate::calls::{CallIndex, Grant, HostCalls, TaskCalls};
+use super::stand_ins::{IncludedTasks, UnknownHosts};
+use super::{
+    ARGUMENTS_FIELD, Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include,
+};
+use crate::calls::{CallIndex, Grant, HostCalls, ReviewedCall, TaskCalls};
 use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
 use crate::{Plan, PlannedChange, PlannedResult, PlannedTask, record};
 use language::locks::lock;
+use protocol::change::Action;
 use protocol::model::kind::Kind;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -36,6 +40,8 @@ pub struct Guard {
     unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
     /// `None` if the plan does not record calls.
     calls: Option<CallIndex>,
+    included_tasks: IncludedTasks,
+    unknown_hosts: UnknownHosts,
     /// True if no task may use a grant of its declared state.
     is_strict: bool,
     allowance_uses: Mutex<Vec<AllowanceUse>>,
@@ -56,6 +62,8 @@ struct HostState {
     has_used_allowance: bool,
     /// Path prefixes of the tasks of includes that the plan shows as known after apply.
     unknown_includes: Vec<String>,
+    /// The same for the includes that may have tasks which the plan does not list.
+    open_includes: Vec<String>,
     /// Planned changes of tasks that failed and were ignored or rescued.
     unapplied_changes: Vec<PlannedChange>,
     /// Handler runs that have happened. Each reviewed run may happen once.
@@ -82,7 +90,7 @@ pub enum CallStatus {
     Granted(Grant),
     /// The plan restricts only the task's changes.
     NotRecorded,
-    /// The task runs a command, and the plan has other arguments for it.
+    /// The task is bound to its reviewed calls, and this is not one of them.
     Differs,
 }
 
@@ -114,6 +122,8 @@ impl Guard {
             }
         }
         Guard {
+            included_tasks: IncludedTasks::default(),
+            unknown_hosts: UnknownHosts::new(&saved),
             saved,
             tasks,
             by_path,
@@ -159,7 +169,12 @@ impl Guard {
     #[doc(hidden)]
     #[must_use]
     pub fn with_calls(self, calls: Option<Vec<HostCalls>>, is_strict: bool) -> Guard {
-        Guard { calls: calls.map(CallIndex::new), is_strict, ..self }
+        let calls = calls.map(CallIndex::new);
+        let unreported = self.unreported.iter().flat_map(HashMap::keys).map(|(_, path)| &**path);
+        let paths = self.tasks.keys().map(|path| &**path).chain(unreported);
+        let included_tasks =
+            IncludedTasks::new(paths.chain(calls.iter().flat_map(CallIndex::paths)));
+        Guard { calls, included_tasks, is_strict, ..self }
     }
 
     /// Returns the changes that were made although the plan did not list them.
@@ -196,38 +211,71 @@ impl Guard {
         if let Some(review) = state.running.get(&task.id) {
             return review.clone();
         }
-        let review = Arc::new(
-            if state.unknown_includes.iter().any(|prefix| task.path.starts_with(prefix)) {
-                TaskReview::unrestricted()
-            } else {
-                let rows: Vec<&PlannedResult> = self
-                    .planned_rows(task, host)
-                    .filter(|(position, _)| !state.completed_handler_runs.contains(position))
-                    .map(|(_, row)| row)
-                    .collect();
-                let unreported = self
-                    .unreported
-                    .as_ref()
-                    .and_then(|actions| actions.get(&(host.to_owned(), task.path.to_string())))
-                    .map_or(&[][..], Vec::as_slice);
-                // An edited file must not grant more than it displays.
-                let shows_arguments = rows.iter().any(|row| row.is_unknown())
-                    || unreported.iter().any(|action| action.unknown);
-                let highest = if shows_arguments { Grant::Arguments } else { Grant::DeclaredState };
-                let calls = (self.calls.as_ref()).map_or_else(TaskCalls::default, |calls| {
-                    calls.of_task(host, &task.path, highest)
-                });
-                TaskReview::new(
-                    rows.into_iter(),
-                    unreported,
-                    &state.unapplied_changes,
-                    calls,
-                    Vintage::of(self.unreported.is_some(), self.calls.is_some()),
-                )
-            },
-        );
+        let review = Arc::new(self.build_review(task, host, state));
         state.running.insert(task.id, review.clone());
         review
+    }
+
+    fn build_review(&self, task: &TaskInfo, host: &str, state: &HostState) -> TaskReview {
+        if self.calls.is_none() && enclosing(&state.unknown_includes, task).is_some() {
+            return TaskReview::unrestricted();
+        }
+        let keys = self.reviewed_keys(task, host, state);
+        let rows: Vec<&PlannedResult> = (keys.iter().flat_map(|key| self.planned_rows(key, host)))
+            .filter(|(position, _)| !state.completed_handler_runs.contains(position))
+            .map(|(_, row)| row)
+            .collect();
+        let unreported: Vec<_> =
+            keys.iter().flat_map(|key| self.planned_actions(key, host)).collect();
+        // An edited file must not grant more than it displays.
+        let shows_arguments = rows.iter().any(|row| row.is_unknown())
+            || unreported.iter().any(|action| action.unknown);
+        let highest = if shows_arguments { Grant::Arguments } else { Grant::DeclaredState };
+        let calls = keys.iter().flat_map(|key| self.planned_calls(key, host));
+        TaskReview::new(
+            rows.into_iter(),
+            &unreported,
+            &state.unapplied_changes,
+            TaskCalls::new(calls.filter(|call| call.grant <= highest)),
+            Vintage::of(self.unreported.is_some(), self.calls.is_some()),
+        )
+    }
+
+    /// Returns the keys of the plan's entries that a task is held to.
+    fn reviewed_keys<'a>(
+        &'a self,
+        task: &'a TaskInfo,
+        host: &str,
+        state: &HostState,
+    ) -> Vec<&'a str> {
+        match enclosing(&state.unknown_includes, task) {
+            Some(prefix) if !self.has_entry(task, host) => {
+                self.included_tasks.instances(prefix, &task.path)
+            }
+            _ => vec![self.key_of(task)],
+        }
+    }
+
+    /// Returns a task's path or, for a plan without paths, its source location.
+    fn key_of<'t>(&self, task: &'t TaskInfo) -> &'t str {
+        if self.by_path { &task.path } else { &task.place }
+    }
+
+    fn has_entry(&self, task: &TaskInfo, host: &str) -> bool {
+        let key = self.key_of(task);
+        self.planned_rows(key, host).next().is_some()
+            || !self.planned_actions(key, host).is_empty()
+            || !self.planned_calls(key, host).is_empty()
+    }
+
+    fn planned_actions(&self, key: &str, host: &str) -> &[UnreportedAction] {
+        let key = (self.unknown_hosts.planned_name(key, host).to_owned(), key.to_owned());
+        self.unreported.as_ref().and_then(|actions| actions.get(&key)).map_or(&[], Vec::as_slice)
+    }
+
+    fn planned_calls(&self, key: &str, host: &str) -> &[Arc<ReviewedCall>] {
+        let host = self.unknown_hosts.planned_name(key, host);
+        self.calls.as_ref().map_or(&[], |calls| calls.of_task(host, key))
     }
 
     /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
@@ -290,8 +338,19 @@ impl Guard {
         let review = self.task_review(task, host);
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
+        let loaded = changes.iter().map(|change| Vintage::Current.load_change(change));
+        // This stands for a dry run that failed. The real changes follow.
+        let loaded: Vec<_> = loaded.filter(|change| change.resource.kind() != Kind::Task).collect();
+        // Nobody can tell what a command or an external module destroys.
+        let runs_program = loaded.iter().any(|change| {
+            change.action == Action::Run || change.attribute(ARGUMENTS_FIELD).is_some()
+        });
+        let is_unlisted_task =
+            enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host);
         let is_granted = match call {
             CallStatus::Granted(grant) if grant >= Grant::DeclaredState => true,
+            _ if is_unlisted_task => !runs_program,
+            CallStatus::Granted(Grant::IfReached) => !runs_program || state.has_used_allowance,
             // The plan did not reach a handler that only an unlisted change notifies.
             CallStatus::Granted(_) => task.handler && state.has_used_allowance,
             CallStatus::NotRecorded | CallStatus::Differs => {
@@ -301,18 +360,16 @@ impl Guard {
         if self.is_strict
             || !is_granted
             || changes.iter().any(|change| review.is_unlisted_destruction(change))
+            || loaded.iter().any(|change| review.is_downgrade(change))
         {
             return false;
         }
         tracing::debug!(host, changes = changes.len(), "the plan allows unlisted changes");
         state.has_used_allowance = true;
-        let changes = changes.iter().map(|change| Vintage::Current.load_change(change));
-        // This stands for a dry run that failed. The real changes follow.
-        let changes = changes.filter(|change| change.resource.kind() != Kind::Task);
-        lock(&self.allowance_uses).extend(changes.map(|change| AllowanceUse {
+        lock(&self.allowance_uses).extend(loaded.iter().map(|change| AllowanceUse {
             host: host.to_owned(),
             task: format!("{} ({})", task.name, task.place),
-            change: difference::describe(&change),
+            change: difference::describe(change),
         }));
         true
     }
@@ -356,15 +413,12 @@ impl Guard {
     /// play and source position.
     fn planned_rows<'a>(
         &'a self,
-        task: &TaskInfo,
+        key: &str,
         host: &'a str,
     ) -> impl Iterator<Item = (Position, &'a PlannedResult)> {
+        let host = self.unknown_hosts.planned_name(key, host);
         let current_play = (!self.by_path).then(|| lock(&self.current_play).clone());
-        let positions = self
-            .tasks
-            .get(if self.by_path { &*task.path } else { task.place.as_str() })
-            .into_iter()
-            .flatten();
+        let positions = self.tasks.get(key).into_iter().flatten();
         positions.filter_map(move |&(play, task_index)| {
             let planned = &self.saved.plays[play];
             let row = planned.tasks[task_index]
@@ -377,7 +431,8 @@ impl Guard {
 
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
-        let rows: Vec<(Position, &PlannedResult)> = self.planned_rows(task, host).collect();
+        let rows: Vec<(Position, &PlannedResult)> =
+            self.planned_rows(self.key_of(task), host).collect();
         if !self.checks_before_change
             && !result.is_failure()
             && !rows.iter().any(|(_, row)| row.is_unknown())
@@ -403,6 +458,11 @@ impl Guard {
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
         state.running.remove(&task.id);
+        let keys = self.reviewed_keys(task, host, state);
+        let mut calls = keys.iter().flat_map(|key| self.planned_calls(key, host));
+        if calls.any(|call| call.grant == Grant::UnlistedTasks) {
+            state.open_includes.push(format!("{}[", task.path));
+        }
         if rows.iter().any(|&((play, index), row)| {
             is_unknown_include(&self.saved.plays[play].tasks[index], row)
         }) {
@@ -413,9 +473,9 @@ impl Guard {
                 .iter()
                 .filter(|(_, row)| !row.is_unknown() && !row.is_tolerated_failure())
                 .flat_map(|(_, row)| &row.changes);
-            state.unapplied_changes.extend(
-                planned.filter(|change| change.action != protocol::change::Action::Run).cloned(),
-            );
+            state
+                .unapplied_changes
+                .extend(planned.filter(|change| change.action != Action::Run).cloned());
             // Later tasks may already have been prepared speculatively.
             state.running.clear();
         }
@@ -433,6 +493,11 @@ impl Guard {
             state.completed_handler_runs.extend(this_run.map(|(index, _)| remaining_runs[index].0));
         }
     }
+}
+
+/// Returns the path prefix of the outermost of these includes that contains a task.
+fn enclosing<'p>(includes: &'p [String], task: &TaskInfo) -> Option<&'p str> {
+    includes.iter().map(String::as_str).find(|prefix| task.path.starts_with(prefix))
 }
 
 impl Observer for Guard {

@@ -53,6 +53,7 @@ impl Vintage {
             resource,
             name_pattern: format1::read_name_pattern(&change.name),
             attributes,
+            has_unbounded_versions: self != Vintage::Current,
             certainty: if is_unknown_before {
                 Certainty::UnknownBefore
             } else {

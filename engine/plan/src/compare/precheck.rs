@@ -50,12 +50,12 @@ pub(super) fn differences(
     // Use a queue, because the changes are usually in the same order.
     let mut unmatched: VecDeque<_> = load(found, Vintage::Current).collect();
     // A newer version may no longer depend on a planned package.
-    let may_drop_packages = planned.iter().any(|planned| planned.change.has_open_version())
+    let may_change_packages = planned.iter().any(|planned| planned.change.has_open_version())
         && unmatched.iter().any(|found| found.change.installs_package());
     let may_be_unnecessary = |planned: &ResourceChange| {
         planned.is_unknown_before()
             || planned.starts_from_passing_state()
-            || may_drop_packages && planned.installs_package()
+            || may_change_packages && planned.installs_package()
     };
     let mut differences = Vec::new();
     for planned in &planned {
@@ -69,6 +69,8 @@ pub(super) fn differences(
     let is_allowed = |found: &ResourceChange| {
         rules.is_partly_known
             || found.is_refresh()
+            // The package lists are no precondition if the apply updates them.
+            || may_change_packages && found.installs_package()
             || planned
                 .iter()
                 .any(|planned| matches!(check(&planned.change, found), Verdict::Implied))

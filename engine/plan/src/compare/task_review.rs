@@ -6,11 +6,12 @@ use crate::calls::TaskCalls;
 use crate::unreported::UnreportedAction;
 use crate::{PlannedChange, PlannedResult};
 use protocol::model::format1::read_text;
-use protocol::model::permit::Verdict;
+use protocol::model::permit::{Verdict, is_below_minimum};
 use protocol::model::planned::{Certainty, ResourceChange};
 use protocol::model::resource::ResourceId;
 use protocol::model::task_permit::TaskPermit;
 use protocol::model::text::Text;
+use protocol::model::version::is_older;
 use protocol::protection::Destruction;
 use std::collections::HashMap;
 
@@ -34,7 +35,7 @@ impl TaskReview {
     /// earlier tasks that failed and were ignored or rescued: this task may make them instead.
     pub(super) fn new<'a>(
         rows: impl Iterator<Item = &'a PlannedResult>,
-        unreported: &[UnreportedAction],
+        unreported: &[&UnreportedAction],
         inherited: &[PlannedChange],
         calls: TaskCalls,
         vintage: Vintage,
@@ -62,8 +63,8 @@ impl TaskReview {
         TaskReview { permit, calls, destructions, unknown_subjects, vintage }
     }
 
-    /// Returns the review of a task that may do anything: one from an include that the plan shows
-    /// as known after apply.
+    /// Returns the review of a task that may do anything: one from an unknown include in the plan
+    /// of an earlier release.
     pub(super) fn unrestricted() -> TaskReview {
         TaskReview { unknown_subjects: vec![None], ..TaskReview::default() }
     }
@@ -84,6 +85,21 @@ impl TaskReview {
     pub(super) fn is_unlisted_destruction(&self, change: &PlannedChange) -> bool {
         destruction_of(change)
             .is_some_and(|(resource, how)| self.destructions.get(&resource) != Some(&how))
+    }
+
+    /// Returns true if a package gets an older version than it has, or than the plan promises.
+    pub(super) fn is_downgrade(&self, change: &ResourceChange) -> bool {
+        let Some(version) = change.attribute("version").filter(|_| change.installs_package())
+        else {
+            return false;
+        };
+        let planned = self.permit.verdicts(change).map(|(planned, _)| planned);
+        let mut planned = planned
+            .filter(|planned| planned.resource == change.resource)
+            .filter_map(|planned| planned.attribute("version"));
+        let old_and_new = version.before.as_str().zip(version.after.as_str());
+        old_and_new.is_some_and(|(old, new)| is_older(new, old))
+            || planned.any(|planned| is_below_minimum(planned, version))
     }
 
     /// Returns true if the task may do anything to this subject (a path, a name or a command line),

@@ -5,6 +5,7 @@ use crate::compression::{Compression, Link};
 use crate::contents::ContentStore;
 use crate::frames::{read_frame, send_content, send_full_agent};
 use crate::package_files::PackageLists;
+use crate::package_files::archives::ArchiveClaims;
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
@@ -26,6 +27,7 @@ pub(super) struct Reader {
     pub(super) pending: Arc<Mutex<PendingRequests>>,
     pub(super) contents: Arc<ContentStore>,
     pub(super) packages: Arc<PackageLists>,
+    pub(super) archive_claims: ArchiveClaims,
     pub(super) callbacks: Callbacks,
     /// The full agent executable for the host's platform.
     pub(super) full_agent: Option<Arc<Executable>>,
@@ -127,6 +129,17 @@ impl Reader {
                 self.reply_with(async move {
                     ToAgent::PackageFiles(packages.find(names).await.to_vec())
                 });
+            }
+            FromAgent::ClaimArchives(keys) => {
+                let claimed = self.packages.archives.claim(keys, &self.archive_claims);
+                self.reply_with(async { ToAgent::ClaimedArchives(claimed) });
+            }
+            FromAgent::ShareArchive(key, contents) => self.archive_claims.share(&key, contents),
+            FromAgent::NeedArchive(key) => {
+                let packages = self.packages.clone();
+                self.reply_with(
+                    async move { ToAgent::Archive(packages.archives.wait_for(&key).await) },
+                );
             }
             FromAgent::NeedFullAgent => {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full_agent.clone()) {

@@ -15,7 +15,7 @@ pub(crate) mod rules;
 pub(crate) mod subject;
 pub(crate) mod target;
 
-use crate::apply::context::TaskContext;
+use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
@@ -118,6 +118,9 @@ fn with_placeholders_for(
             .render_with_gaps(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
         has_secret |= value.has_secret() || text.has(Gap::Secret);
         *value = text.to_string().into();
+        if CONTENT_ARGUMENTS.contains(&name) {
+            calls::update(|call| call.set_partial_argument(name, text));
+        }
     }
     Some(PartialArguments { args, has_secret })
 }

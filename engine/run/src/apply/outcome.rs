@@ -15,7 +15,7 @@ use language::unstable::url_passwords;
 use language::vault::{REDACTED, Redaction};
 use language::yaml::Node;
 use no_log::hide_change;
-use plan::calls::{Call, Grant};
+use plan::calls::Call;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::Change;
 use protocol::unstable::private_keys;
@@ -87,8 +87,10 @@ pub(crate) struct UnreportedChange {
 #[derive(Debug, Clone)]
 pub(crate) struct PlannedCall {
     pub(crate) call: Call,
-    /// What the call is granted whatever precedes it. `None` if its listed changes say it all.
-    pub(crate) grant: Option<Grant>,
+    /// True if the plan shows the call's arguments instead of changes.
+    pub(crate) shows_arguments: bool,
+    /// True if the plan lists a change or an unreported action for it.
+    pub(crate) has_effects: bool,
     pub(crate) delegate: Option<String>,
 }
 

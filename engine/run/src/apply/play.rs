@@ -161,7 +161,7 @@ pub(crate) async fn run(
     dir: &Path,
 ) -> Result<(), Vec<Diagnostic>> {
     let play = prepare(run, occurrence, dir)?;
-    let Some(certain) = possible_hosts::assume(run, &play.pattern, &occurrence.play.hosts) else {
+    let Some(certain) = possible_hosts::assume(run, &play.pattern) else {
         return run_selected(run, occurrence, dir, play).await;
     };
     let result = run_selected(run, occurrence, dir, prepare(run, occurrence, dir)?).await;

@@ -11,6 +11,7 @@ mod irreversible;
 pub(crate) mod loops;
 pub(crate) mod offline;
 pub(crate) mod retries;
+mod skipped;
 pub(crate) mod statistics;
 pub(crate) mod unknown;
 
@@ -150,9 +151,13 @@ async fn run_and_commit(
         slot.wait_for_turn().await;
     }
     let status = outcome.status;
-    if !run.mode.is_apply() && unknown::may_fail(&outcome) {
+    if !step.is_include() {
+        ctx.record_skipped_calls(&outcome);
+    }
+    let is_observed = ctx.is_observed(&outcome);
+    if !run.mode.is_apply() && !is_observed && unknown::may_fail(&outcome) {
         run.progress.mark_failure_uncertain(host, &step.context.sections);
-    } else if run.mode.predicts_apply() && !outcome.changes.is_empty() {
+    } else if run.mode.predicts_apply() && !is_observed && !outcome.changes.is_empty() {
         run.progress.record_change_in_blocks(host, &step.context.sections);
     }
     if run.mode.is_plan() {

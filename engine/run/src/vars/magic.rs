@@ -86,7 +86,7 @@ pub(super) fn lookup(scope: &VariableSources, name: &str) -> Option<Binding> {
             fleet.warn_if_vars_deprecated();
             return Some(Binding::Scope(Arc::new(scope.clone())));
         }
-        "groups" => return Some(Binding::Value(fleet.groups())),
+        "groups" => return Some(fleet.groups_binding()),
         "ansible_check_mode" => return value_binding(fleet.options.check),
         "ansible_diff_mode" => return value_binding(fleet.options.diff),
         "ansible_forks" => return value_binding(fleet.options.forks),
@@ -123,6 +123,9 @@ pub(super) fn lookup(scope: &VariableSources, name: &str) -> Option<Binding> {
 /// `ansible_facts`.
 fn host_variable(scope: &VariableSources, name: &str) -> Option<Binding> {
     let host = scope.host.as_ref()?;
+    if let Some(unknown) = scope.fleet.unknown_host_variable(&host.name, name) {
+        return Some(Binding::Value(unknown));
+    }
     match name {
         "inventory_hostname" => Some(Binding::Value(Value::Str(host.name.clone()))),
         "inventory_hostname_short" => {
@@ -291,6 +294,9 @@ pub(super) fn connection_default(scope: &VariableSources, name: &str) -> Option<
 /// Looks up a magic variable of the play, such as `playbook_dir` or `ansible_play_hosts`.
 fn play_variable(scope: &VariableSources, name: &str) -> Option<Binding> {
     let play = scope.play.as_ref()?;
+    if let Some(unknown) = scope.fleet.unknown_play_variable(name) {
+        return Some(Binding::Value(unknown));
+    }
     match name {
         "playbook_dir" => value_binding(absolute_path(&play.dir)),
         "ansible_play_hosts_all" => Some(Binding::Value(play.host_lists().all)),

@@ -344,14 +344,20 @@ impl Session {
 
     /// Makes runs compute a keyed hash of each change, for saving a plan or applying a saved one.
     pub(crate) fn set_fingerprinter(&mut self, fingerprinter: Arc<Fingerprinter>) {
-        let call_log = CallLog::new(fingerprinter.clone(), self.is_strict());
+        let call_log = CallLog::new(Some(fingerprinter.clone()), self.is_strict());
         self.run_options.call_log = Some(Arc::new(call_log));
         self.run_options.fingerprinter = Some(fingerprinter);
     }
 
+    /// Makes a plan that is only displayed find out what its apply would be allowed.
+    pub(crate) fn log_grants(&mut self) -> Arc<CallLog> {
+        let call_log = Arc::new(CallLog::new(None, self.is_strict()));
+        self.run_options.call_log.insert(call_log).clone()
+    }
+
     /// Takes the calls of the last plan, or returns `None` if it cannot be applied.
     pub(crate) fn take_calls(&self) -> Option<Vec<HostCalls>> {
-        self.run_options.call_log.as_ref().map(|log| log.take())
+        self.run_options.call_log.as_ref().and_then(|log| log.take())
     }
 
     /// Enables the planning options that are set. Call this before `set_fingerprinter`.

@@ -319,7 +319,7 @@ impl Files<'_> {
                 "the entries of {} depend on {creator}",
                 directory.display()
             ))),
-            None => Ok(()),
+            None => self.require_certain_absence(&resolved.join("*")),
         }
     }
 

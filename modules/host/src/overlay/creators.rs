@@ -48,7 +48,7 @@ pub enum PossibleEffects {
 pub struct Package {
     name: PackageName,
     /// True if the package may not follow a distribution's packaging rules.
-    is_third_party: bool,
+    pub(super) is_third_party: bool,
     /// The package file, if the host has it cached.
     archive: Option<PathBuf>,
     /// The package manager's file lists for the package and everything installed with it.

@@ -3,7 +3,7 @@
 
 use super::creators::PossibleEffects;
 use super::{Node, NodeKind, Overlay, path_serialization};
-use protocol::change::{Change, PACKAGE_LISTS};
+use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::model::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +30,29 @@ const PROGRAM_PATHS: [&str; 19] = [
     "/selinux",
     "/sys/fs/selinux",
     "/usr",
+];
+
+/// What installing a distribution's package leaves alone. The linker's cache only gains entries.
+const UNAFFECTED_BY_PACKAGES: [&str; 19] = [
+    "/dev/null",
+    "/etc/debian_version",
+    "/etc/dpkg",
+    "/etc/hostname",
+    "/etc/ld.so.cache",
+    "/etc/ld.so.preload",
+    "/etc/os-release",
+    "/etc/redhat-release",
+    "/media",
+    "/mnt",
+    "/proc/cmdline",
+    "/proc/cpuinfo",
+    "/proc/meminfo",
+    "/proc/self/maps",
+    "/proc/sys/kernel/hostname",
+    "/root",
+    "/sys/devices/system/cpu",
+    "/tmp",
+    "/var/lib/dpkg/arch",
 ];
 
 const PACKAGE_LIST_PATHS: [&str; 8] = [
@@ -70,7 +93,9 @@ impl Extent {
 pub(crate) struct PendingActions {
     /// The kinds of resources that change, other than paths.
     kinds: BTreeSet<String>,
-    /// The paths at or below which commands with `changed_when: false` were found to write.
+    /// True if a package is newly installed. Upgrades and removals are in `kinds`.
+    installs_package: bool,
+    /// The paths at or below which commands write, although the plan lists no change there.
     #[serde(with = "path_serialization::set")]
     pub(crate) undeclared_writes: BTreeSet<PathBuf>,
 }
@@ -79,7 +104,10 @@ impl PendingActions {
     /// Records a planned change. The code that plans a command records its effects instead.
     pub(crate) fn add_change(&mut self, change: &Change) {
         let kind = Kind::of(&change.kind);
-        if !kind.is_path() && kind != Kind::Command && !self.kinds.contains(&change.kind) {
+        let is_new_package = kind == Kind::Package && change.action == Action::Create;
+        if is_new_package {
+            self.installs_package = true;
+        } else if !kind.is_path() && kind != Kind::Command && !self.kinds.contains(&change.kind) {
             self.kinds.insert(change.kind.clone());
         }
     }
@@ -92,6 +120,7 @@ impl PendingActions {
     /// Adds the actions of a task that may or may not run.
     pub(crate) fn merge(&mut self, other: PendingActions) {
         self.kinds.extend(other.kinds);
+        self.installs_package |= other.installs_package;
         self.undeclared_writes.extend(other.undeclared_writes);
     }
 }
@@ -103,23 +132,49 @@ impl Overlay {
             && self.unknown_content.is_empty()
             && self.possible_creators.is_empty()
             && self.pending.kinds.is_empty()
+            && !self.pending.installs_package
             && self.pending.undeclared_writes.is_empty()
             && self.states_of(PACKAGE_LISTS).next().is_none()
     }
 
-    /// Returns true if an earlier task may change any path, as a package's scripts may.
+    /// Returns true if an earlier task may change any path, as an arbitrary command may.
     pub(crate) fn may_change_anything(&self) -> bool {
         let is_limited =
             |kind: &String| Kind::of(kind).is_service() || paths_of_kind(kind).is_some();
         !self.pending.kinds.iter().all(is_limited)
-            || self.possible_creators.iter().any(|creator| {
-                !matches!(
-                    creator.effects,
-                    PossibleEffects::Started
-                        | PossibleEffects::Paths(_)
-                        | PossibleEffects::Within(_)
-                )
+            || self.pending.installs_package && !self.installs_packages()
+            || self.possible_creators.iter().any(|creator| match &creator.effects {
+                PossibleEffects::Started
+                | PossibleEffects::Paths(_)
+                | PossibleEffects::Within(_) => false,
+                PossibleEffects::Package(package) => package.is_third_party,
+                PossibleEffects::Anything
+                | PossibleEffects::Account(_)
+                | PossibleEffects::Other => true,
             })
+    }
+
+    /// Returns true if a new package of the distribution, or its scripts, may change what is read at
+    /// a resolved path. `is_found_elsewhere` marks a missing path that a successful search has tried.
+    pub(crate) fn new_package_may_change(
+        &self,
+        path: &Path,
+        extent: Extent,
+        is_found_elsewhere: bool,
+    ) -> bool {
+        let is_in = |roots: &[&str]| roots.iter().any(|root| path.starts_with(root));
+        if !self.installs_packages() || is_in(&UNAFFECTED_BY_PACKAGES) {
+            return false;
+        }
+        // The C library probes for translations.
+        if is_in(&["/etc/locale.alias", "/usr/lib/locale", "/usr/share/locale"]) {
+            return extent != Extent::Path;
+        }
+        // A package does not overwrite the programs and libraries of another.
+        let is_program =
+            is_in(&["/bin", "/lib", "/lib64", "/sbin", "/usr"]) && !is_in(&["/usr/share"]);
+        let is_kept = path.is_dir() || is_program && (is_found_elsewhere || path.exists());
+        extent != Extent::Path || !is_kept
     }
 
     /// Returns true if an earlier task with limited effects may change what is read at a resolved
@@ -169,7 +224,7 @@ fn paths_of_kind(kind: &str) -> Option<&'static [&'static str]> {
     match kind {
         PACKAGE_LISTS => Some(&PACKAGE_LIST_PATHS),
         "hostname" => Some(&["/etc/hostname", "/proc/sys/kernel/hostname"]),
-        "parameter" => Some(&["/proc/sys"]),
+        "parameter" => Some(&["/proc/sys", sandbox::NETWORK_STATE]),
         _ => None,
     }
 }

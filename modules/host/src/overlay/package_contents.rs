@@ -215,6 +215,24 @@ impl Overlay {
             .collect()
     }
 
+    /// Returns true if only its name suggests that a planned package does not create a missing path.
+    pub(crate) fn is_absence_a_guess(&self, path: &Path) -> bool {
+        let is_in = |roots: &[&str]| roots.iter().any(|root| path.starts_with(root));
+        let is_unread = |creator: &PossibleCreator| {
+            matches!(creator.effects, PossibleEffects::Package(_))
+                && creator.observed_package().and_then(ObservedPackage::contents).is_none()
+        };
+        let certain = path.ancestors().filter(|at| !self.presumed_empty.contains(*at));
+        let first_index = certain.filter_map(|at| self.emptied_paths.get(at)).max();
+        is_in(&["/etc", "/opt", "/run", "/srv", "/usr", "/var"])
+            && !is_in(&["/usr/local", "/var/tmp"])
+            && self
+                .possible_creators
+                .iter()
+                .skip(first_index.copied().unwrap_or_default())
+                .any(is_unread)
+    }
+
     /// Returns true if a missing path was expected from packages, but none of their archives has it.
     pub(crate) fn is_missing_from_packages(&self, path: &Path) -> bool {
         let query = CreatorQuery::of(HostObject::Path(path));

@@ -3,16 +3,18 @@
 //! disk, and no script runs.
 
 mod archive;
+mod sharing;
 mod unpack;
 
 use super::Packages;
-use crate::overlay::package_contents::{ObservedPackage, PackageContents};
+use crate::overlay::package_contents::ObservedPackage;
 use crate::processes::environment::PrivateDirectory;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use unpack::ArchiveContents;
 
 const MAX_ARCHIVE_BYTES: u64 = 128 << 20;
 /// The maximum size of all archives that a plan downloads on one host.
@@ -150,9 +152,11 @@ impl Packages<'_> {
             let environment = settings.environment.clone();
             let own_environment =
                 std::mem::replace(&mut self.host.programs.environment, environment);
-            let results = self.read_batch(&mut sources, &settings, &members);
+            let origins: Vec<&Origin> = members.iter().map(|(_, origin)| origin).collect();
+            let results = self.read_once_per_run(&mut sources, &settings, &origins);
             self.host.programs.environment = own_environment;
             for ((package, _), result) in members.into_iter().zip(results) {
+                let result = result.and_then(|archive| self.place_on_host(archive));
                 tracing::debug!(is_read = result.is_ok(), "tried to read a planned package");
                 if let Err(cause) = &result {
                     failures.entry(cause.clone()).or_default().push(package.name.clone());
@@ -174,9 +178,9 @@ impl Packages<'_> {
         &mut self,
         sources: &mut PackageSources,
         settings: &DownloadSettings,
-        members: &[(ObservedPackage, Origin)],
-    ) -> Vec<Result<PackageContents, Unreadable>> {
-        let specs: Vec<String> = members.iter().filter_map(|(_, origin)| origin.spec()).collect();
+        origins: &[&Origin],
+    ) -> Vec<Result<ArchiveContents, Unreadable>> {
+        let specs: Vec<String> = origins.iter().filter_map(|origin| origin.spec()).collect();
         let directory = match sources.rpm_directory.take_if(|_| settings.is_rpm()) {
             Some(directory) => Ok(directory),
             None => PrivateDirectory::new().map_err(Unreadable::from),
@@ -197,9 +201,9 @@ impl Packages<'_> {
                 Err(Unreadable("the package manager needs earlier tasks to run first".into()))
             }
         };
-        let results = members
+        let results = origins
             .iter()
-            .map(|(_, origin)| self.read_archive(&archive_of(origin)?, settings.format))
+            .map(|origin| self.read_archive(&archive_of(origin)?, settings.format))
             .collect();
         if settings.is_rpm() {
             sources.rpm_directory = directory.ok();

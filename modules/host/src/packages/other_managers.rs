@@ -10,7 +10,6 @@ use crate::{Command, Host, Output};
 use formats::xml::tree::{ParseOptions, Tree};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, HashMap};
 
 /// How to invoke a package manager other than apt.
@@ -486,81 +485,9 @@ fn parse_upgradable(manager: PackageManager, text: &str) -> HashMap<String, Opti
     text.lines().filter_map(pair).collect()
 }
 
-/// Compares two versions of Debian packages (deb-version(7)).
-pub(super) fn compare_debian_versions(a: &str, b: &str) -> Ordering {
-    let split_epoch = |v: &str| -> (u64, String) {
-        v.split_once(':')
-            .map_or((0, v.to_string()), |(e, rest)| (e.parse().unwrap_or(0), rest.to_string()))
-    };
-    let ((epoch_a, a), (epoch_b, b)) = (split_epoch(a), split_epoch(b));
-    let split_revision = |v: &str| {
-        v.rsplit_once('-')
-            .map_or((v.to_string(), "0".to_string()), |(u, r)| (u.to_string(), r.to_string()))
-    };
-    let ((upstream_a, revision_a), (upstream_b, revision_b)) =
-        (split_revision(&a), split_revision(&b));
-    epoch_a
-        .cmp(&epoch_b)
-        .then_with(|| compare_part(&upstream_a, &upstream_b))
-        .then_with(|| compare_part(&revision_a, &revision_b))
-}
-
-/// Compares two upstream versions or Debian revisions, by alternating runs of non-digits and
-/// digits.
-fn compare_part(a: &str, b: &str) -> Ordering {
-    let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
-    // Letters sort before other characters, and a tilde before the end.
-    let weight = |c: Option<&u8>| match c {
-        Some(b'~') => -1,
-        Some(c) if c.is_ascii_alphabetic() => i32::from(*c),
-        Some(c) if c.is_ascii_digit() => 0,
-        Some(c) => i32::from(*c) + 256,
-        None => 0,
-    };
-    while !a.is_empty() || !b.is_empty() {
-        while a.first().is_some_and(|c| !c.is_ascii_digit())
-            || b.first().is_some_and(|c| !c.is_ascii_digit())
-        {
-            let order = weight(a.first()).cmp(&weight(b.first()));
-            if order.is_ne() {
-                return order;
-            }
-            (a, b) = (a.get(1..).unwrap_or_default(), b.get(1..).unwrap_or_default());
-        }
-        let digit_count = |v: &[u8]| v.iter().take_while(|c| c.is_ascii_digit()).count();
-        let (na, nb) = (digit_count(a), digit_count(b));
-        let digits = |v: &[u8], n: usize| {
-            String::from_utf8_lossy(&v[..n]).trim_start_matches('0').to_string()
-        };
-        let (da, db) = (digits(a, na), digits(b, nb));
-        let order = da.len().cmp(&db.len()).then_with(|| da.cmp(&db));
-        if order.is_ne() {
-            return order;
-        }
-        (a, b) = (&a[na..], &b[nb..]);
-    }
-    Ordering::Equal
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn versions() {
-        for (a, b, order) in [
-            ("1.22.1-9", "1.22", Ordering::Greater),
-            ("1.9", "1.22", Ordering::Less),
-            ("1.0~rc1", "1.0", Ordering::Less),
-            ("1:0.1", "9.9", Ordering::Greater),
-            ("1.0-1", "1.0-1", Ordering::Equal),
-            ("1.0a", "1.0+", Ordering::Less),
-            ("007", "7", Ordering::Equal),
-        ] {
-            assert_eq!(compare_debian_versions(a, b), order, "{a} {b}");
-            assert_eq!(compare_debian_versions(b, a), order.reverse(), "{b} {a}");
-        }
-    }
 
     #[test]
     fn newer_versions() {

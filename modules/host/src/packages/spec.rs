@@ -63,7 +63,7 @@ impl PackageSpec {
             None => true,
             Some((true, pattern)) => protocol::wildcard::matches(pattern, version),
             Some((false, minimum)) => {
-                super::other_managers::compare_debian_versions(version, minimum).is_ge()
+                protocol::model::version::compare_debian_versions(version, minimum).is_ge()
             }
         }
     }

@@ -345,6 +345,34 @@ pub(crate) fn may_modify(argv: &[String], working_dir: &Path) -> bool {
         || argv.iter().flat_map(|word| candidate_names(word)).map(program_name).any(modifies)
 }
 
+/// Returns the only paths at or below which the command `argv` may change anything, if it uses
+/// nothing but basic file tools with literal arguments.
+pub(crate) fn modified_paths(argv: &[String], working_dir: &Path) -> Option<BTreeSet<PathBuf>> {
+    const FILE_TOOLS: &str = "chgrp, chmod, chown, cp, mkdir, mv, rm, rmdir, tee, touch, truncate";
+    let commands = match shell_script_of(argv) {
+        Some(line) => line::literal_commands(line)?,
+        None => vec![argv.to_vec()],
+    };
+    let mut effects = predict_for_command(argv, working_dir);
+    for command in commands.iter().filter(|command| !is_read_only(command)) {
+        let (program, words) = command.split_first()?;
+        // The matches of a pattern may be links to anywhere.
+        let is_indirect = |word: &String| {
+            word.contains(['*', '?', '[', '{'])
+                || word.contains("..")
+                || word.starts_with('-') && word.contains(['=', '/', 'L', 'b'])
+        };
+        if !list_contains(FILE_TOOLS, program) || words.iter().any(is_indirect) {
+            return None;
+        }
+        words.iter().for_each(|word| effects.add_written_path(word, working_dir));
+    }
+    // Writing there controls the kernel or a device.
+    let is_special =
+        |path: &PathBuf| ["/dev", "/proc", "/sys"].iter().any(|root| path.starts_with(root));
+    (!effects.anything && !effects.paths.iter().any(is_special)).then_some(effects.paths)
+}
+
 /// Returns the simple commands that `argv` runs, if all are read-only and have literal arguments.
 pub(crate) fn read_only_commands(argv: &[String]) -> Option<Vec<Vec<String>>> {
     let commands = match shell_script_of(argv) {

@@ -139,10 +139,12 @@ impl Host {
         } else {
             None
         };
-        self.overlay().add_possible_creator(
-            format!("the script `{command_line}`"),
-            PossibleEffects::Anything,
-        );
+        if output.is_none() {
+            self.overlay().add_possible_creator(
+                format!("the script `{command_line}`"),
+                PossibleEffects::Anything,
+            );
+        }
         Ok(output)
     }
 

@@ -46,7 +46,8 @@ impl Host {
         let may_read_change =
             || self.command_inputs(line, args).is_none_or(|inputs| inputs.iter().any(is_changed));
         is_volatile(line)
-            || !plan.influences_nothing() && (plan.may_change_anything() || may_read_change())
+            || !plan.influences_nothing()
+                && (plan.may_change_anything() || plan.installs_packages() || may_read_change())
     }
 
     /// Returns the paths at or below which a command may read, or `None` if they are unknown.

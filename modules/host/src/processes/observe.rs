@@ -1,5 +1,5 @@
-//! Runs commands with `changed_when: false` in a sandbox during a plan with `--observe`, and decides
-//! whether the apply will get the same result.
+//! Runs commands in a sandbox during a plan with `--observe`, and decides whether the apply will get
+//! the same result.
 
 mod volatility;
 
@@ -8,14 +8,24 @@ use crate::command::{Command, Output};
 use crate::overlay::Overlay;
 use crate::overlay::influence::Extent;
 use crate::state_files::private_directory::PrivateDirectory;
+use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use sandbox::{Access, Hindrance, Observation, Options};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// How far the clock is set ahead for a command's second run: a day, an hour, a minute and a second.
 const CLOCK_OFFSET: Duration = Duration::from_secs(90_061);
+
+/// The time for a command that is observed only to find out whether it changes anything.
+const UNUSED_RESULT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What systemd's answers depend on, apart from the state of its units.
+const UNIT_DIRECTORIES: [&str; 5] =
+    ["/etc/init.d", "/etc/systemd", "/lib/systemd", "/run/systemd", "/usr/lib/systemd"];
 
 /// Private files up to this size are compared with a command's output.
 const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
@@ -26,6 +36,8 @@ const MIN_REPEATED_BYTES: usize = 8;
 #[derive(Default)]
 pub(crate) struct ObservationState {
     is_enabled: bool,
+    /// True for `changed_when: false`.
+    is_declared_read_only: bool,
     /// The paths at or below which the command was found to write.
     writes: Vec<PathBuf>,
 }
@@ -33,7 +45,8 @@ pub(crate) struct ObservationState {
 impl Host {
     /// Sets whether the current module run may observe its task's command.
     #[doc(hidden)]
-    pub fn set_observes_command(&mut self, is_enabled: bool) {
+    pub fn set_observes_command(&mut self, is_enabled: bool, is_declared_read_only: bool) {
+        self.task.observation.is_declared_read_only = is_declared_read_only;
         self.task.observation.is_enabled = is_enabled;
     }
 
@@ -57,9 +70,13 @@ impl Host {
             return self.run_and_record(command);
         }
         self.require_startable(command)?;
-        // The command's own possible effects are recorded afterwards, since they do not affect it.
-        let observed = self.observe(command, reported_line, &command.command_line());
-        self.run_and_record(command).map(|_| observed)
+        let line = command.command_line();
+        let Some(output) = self.observe(command, reported_line, &line) else {
+            return self.run_and_record(command);
+        };
+        // The command has no effects for later tasks to allow for.
+        self.record_change(Change::new(Action::Run, Kind::Command.name(), line));
+        Ok(Some(output))
     }
 
     pub(crate) fn observes_command(&self) -> bool {
@@ -78,7 +95,11 @@ impl Host {
         tracing::debug!(is_certain = result.is_ok(), "observed a command");
         result
             .map_err(|reason| {
-                if !self.unseen {
+                let state = &self.task.observation;
+                // Nobody expects a plan to have the result of a command that is meant to make changes.
+                let is_expected = !state.is_declared_read_only
+                    && (!state.writes.is_empty() || self.overlay.may_change_anything());
+                if !self.unseen && !is_expected {
                     self.warn(format!("the command's result is known after apply: {reason}"));
                 }
             })
@@ -128,7 +149,9 @@ impl Host {
         let mut process = crate::command::process_for(command, &self.programs.command_context())
             .or(Err(Hindrance::NotStarted))?;
         let defaults = Options::default();
-        let timeout = self.time_left().map_or(defaults.timeout, |left| left.min(defaults.timeout));
+        let is_unused = self.unseen && !self.task.observation.is_declared_read_only;
+        let limit = if is_unused { UNUSED_RESULT_TIMEOUT } else { defaults.timeout };
+        let timeout = self.time_left().map_or(limit, |left| left.min(limit));
         let options = Options { stdin: command.stdin.clone(), clock_offset, timeout, ..defaults };
         if !has_scratch {
             return sandbox::observe(process, &options);
@@ -184,9 +207,32 @@ impl Host {
 
     /// Fails with the reason if something that a command read may differ in the apply.
     fn require_stable_inputs(&self, seen: &Observation, source: &str) -> Result<(), String> {
+        let changes_units =
+            |directory: &&str| self.overlay.may_change(Path::new(directory), Extent::Tree);
+        if seen.reads.contains_key(Path::new(sandbox::SYSTEMD_STATE))
+            && UNIT_DIRECTORIES.iter().any(changes_units)
+        {
+            return Err("an earlier task may change a systemd unit".into());
+        }
+        // Every program reads the linker's cache, but this one prints it.
+        if self.overlay.installs_packages()
+            && seen.reads.keys().any(|path| path.ends_with("ldconfig"))
+        {
+            return Err("an earlier package may add a library".into());
+        }
+        let opened = seen
+            .reads
+            .iter()
+            .filter(|(path, access)| **access == Access::Content && path.is_file());
+        let opened: HashSet<_> = opened.filter_map(|(path, _)| path.file_name()).collect();
         for (path, access) in &seen.reads {
             let extent = if *access == Access::Entries { Extent::Entries } else { Extent::Path };
-            if self.overlay.may_change(path, extent) {
+            // A search for a program or library tries other directories first.
+            let is_found_elsewhere =
+                !path.exists() && path.file_name().is_some_and(|name| opened.contains(name));
+            if self.overlay.may_change(path, extent)
+                || self.overlay.new_package_may_change(path, extent, is_found_elsewhere)
+            {
                 return Err(if is_named_or_present(path, source) {
                     format!("an earlier task may change {}", path.display())
                 } else {
@@ -242,7 +288,7 @@ fn repeats_file(output: &str, path: &Path) -> bool {
     match is_small.then(|| std::fs::read(path)) {
         Some(Ok(content)) => {
             let content = String::from_utf8_lossy(&content);
-            let words: std::collections::HashSet<&str> = long_words(&content).collect();
+            let words: HashSet<&str> = long_words(&content).collect();
             content.contains(output.trim())
                 || !content.trim().is_empty() && output.contains(content.trim())
                 || long_words(output).any(|word| words.contains(word))

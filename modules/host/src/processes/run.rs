@@ -146,7 +146,7 @@ impl Host {
     fn record_possible_effects(&mut self, command: &Command) {
         let directory = self.working_directory(command.cwd.as_deref());
         if crate::processes::effects::may_modify(&command.argv, &directory) {
-            self.overlay.pending.add_command();
+            self.record_modified_paths(command, &directory);
         }
         let effects = crate::processes::effects::predict_for_command(&command.argv, &directory);
         let paths: std::collections::BTreeSet<PathBuf> = effects
@@ -186,6 +186,23 @@ impl Host {
                 self.overlay.add_command(description.clone(), line.clone(), possible_effects)
             },
         );
+    }
+
+    /// Records which inputs of later commands a planned command may change.
+    fn record_modified_paths(&mut self, command: &Command, directory: &Path) {
+        let Some(paths) = crate::processes::effects::modified_paths(&command.argv, directory)
+        else {
+            return self.overlay.pending.add_command();
+        };
+        for path in paths {
+            // The command may act on a link or on its target.
+            let parent = self.files().resolve_symlinks(path.parent().unwrap_or(&path));
+            let (Ok(parent), Ok(target)) = (parent, self.files().resolve_symlinks(&path)) else {
+                return self.overlay.pending.add_command();
+            };
+            let entry = parent.join(path.file_name().unwrap_or_default());
+            self.overlay.pending.undeclared_writes.extend([entry, target]);
+        }
     }
 
     /// Removes the last recorded change if `result` shows that its command could not be started.

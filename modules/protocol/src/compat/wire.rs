@@ -101,6 +101,7 @@ pub fn permission(review: &Review) -> Permission {
         };
         ResourceChange {
             attributes: change.fields.iter().map(attribute).collect(),
+            has_unbounded_versions: true,
             ..ResourceChange::new(action, resource, certainty)
         }
     });
@@ -322,7 +323,10 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
             return vec![changes, need_reserved(APPROVAL_REQUEST)];
         }
         // No released message asks for this.
-        FromAgent::Handlers(_) => return Vec::new(),
+        FromAgent::Handlers(_)
+        | FromAgent::ClaimArchives(_)
+        | FromAgent::ShareArchive(..)
+        | FromAgent::NeedArchive(_) => return Vec::new(),
         FromAgent::Hello(Hello {
             version,
             supports_wire: _,

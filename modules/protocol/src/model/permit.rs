@@ -5,6 +5,7 @@
 
 use super::kind::Kind;
 use super::planned::{Attribute, Certainty, PlannedValue, ResourceChange};
+use super::version::is_older;
 use crate::change::{Action, DIRECTORY_CONTENTS_FIELD};
 use std::path::Path;
 
@@ -72,6 +73,11 @@ pub fn check<'a>(planned: &'a ResourceChange, actual: &'a ResourceChange) -> Ver
     }
     let mismatch = |attribute: &'a Attribute| {
         let reason = match planned.attribute(&attribute.name) {
+            Some(expected)
+                if !planned.has_unbounded_versions && is_below_minimum(expected, attribute) =>
+            {
+                Reason::NewValue(expected)
+            }
             Some(expected) => compare_attribute(actual.resource.kind(), expected, attribute)?,
             // A new resource has attributes that no task declares.
             None if planned.is_unknown_before()
@@ -134,6 +140,7 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
     let installs_dependency = || {
         planned.has_open_version()
             && actual.installs_package()
+            && (actual.action == Action::Create || planned.has_unbounded_versions)
             && planned.resource.name != actual.resource.name
     };
     // The changes of an unpredictable task are still checked when it records them.
@@ -141,6 +148,11 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
         || creates_parent()
         || sets_permissions_below()
         || installs_dependency()
+}
+
+/// Returns true if a package gets an older version than the oldest that was planned.
+pub fn is_below_minimum(planned: &Attribute, actual: &Attribute) -> bool {
+    matches!((&planned.after, actual.after.as_str()), (PlannedValue::MinimumVersion(minimum), Some(version)) if is_older(version, minimum))
 }
 
 fn is_permission(attribute: &Attribute) -> bool {

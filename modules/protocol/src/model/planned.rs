@@ -116,6 +116,9 @@ pub struct ResourceChange {
     pub attributes: Vec<Attribute>,
     /// How much of the resource's state the plan could determine.
     pub certainty: Certainty,
+    /// True if an open version permits any version, and any upgrade of another package, as it does
+    /// in the plans of earlier releases.
+    pub has_unbounded_versions: bool,
 }
 
 /// How much a plan knows about a resource before a change.
@@ -132,7 +135,14 @@ pub enum Certainty {
 impl ResourceChange {
     /// Creates a change without attributes.
     pub fn new(action: Action, resource: ResourceId, certainty: Certainty) -> ResourceChange {
-        ResourceChange { action, resource, name_pattern: None, attributes: Vec::new(), certainty }
+        ResourceChange {
+            action,
+            resource,
+            name_pattern: None,
+            attributes: Vec::new(),
+            certainty,
+            has_unbounded_versions: false,
+        }
     }
 
     /// Returns the attribute with this name.

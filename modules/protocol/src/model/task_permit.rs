@@ -139,9 +139,8 @@ fn fingerprints_only(change: &ResourceChange) -> Option<ResourceChange> {
                 fingerprint: Some(fingerprint.clone()?),
             })
         }
-        PlannedValue::Unknown { .. } | PlannedValue::MinimumVersion(_) => {
-            Some(PlannedValue::Unknown { cause: None })
-        }
+        PlannedValue::Unknown { .. } => Some(PlannedValue::Unknown { cause: None }),
+        PlannedValue::MinimumVersion(_) => Some(value.clone()),
         PlannedValue::Partial { .. } => None,
     };
     let attribute = |attribute: &Attribute| {
@@ -154,6 +153,7 @@ fn fingerprints_only(change: &ResourceChange) -> Option<ResourceChange> {
     };
     Some(ResourceChange {
         attributes: change.attributes.iter().map(attribute).collect::<Option<_>>()?,
+        has_unbounded_versions: change.has_unbounded_versions,
         ..ResourceChange::new(change.action, change.resource.clone(), change.certainty)
     })
 }

@@ -4,8 +4,7 @@ use crate::messages::bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// A value of one of the ledger's types, as MessagePack. The crate that defines them depends on
-/// this one.
+/// A value of a type of the `host` crate, as MessagePack. That crate depends on this one.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Encoded(#[serde(with = "bytes")] pub(crate) Vec<u8>);
 

@@ -55,6 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if args.follow { host.files().resolve_symlinks(&args.path)? } else { args.path.clone() };
     let stat = host.files().stat(&path)?;
     let Some(stat) = stat else {
+        host.files().require_certain_absence(&path)?;
         return Ok(Outcome::new().with("stat", Value::map([("exists", Value::Bool(false))])));
     };
     let mut fields = Map::default();

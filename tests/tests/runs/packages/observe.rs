@@ -248,3 +248,54 @@ fn an_observing_plan_reads_the_rpms_that_it_installs() {
     site.engine(&["apply", "plan.json"]);
     assert_eq!(site.hosts.sh(0, "cat /etc/web/main.conf").trim(), "user a\nport 2\nextra");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn only_one_host_downloads_each_archive() {
+    let hosts = Hosts::for_test(3, &[]);
+    for (index, port) in [1, 1, 5].into_iter().enumerate() {
+        hosts.remove_debian_sources(index);
+        // The last host's repository has other content under the same name and version.
+        let script = DEBS.replace("make plain;", &format!("make plain '' {port};"));
+        hosts.sh(index, &format!("export SOURCE_DATE_EPOCH=1; {script}"));
+    }
+    (1..3).for_each(|index| super::log_runs(&hosts, index, "apt-get"));
+    let site = Site::on(hosts, "apt-get");
+    let run = plan(&site, &[install("plain"), set_port("/etc/plain/main.conf")], &["--observe"]);
+    assert_shows(&run, &["-port 1", "-port 5"], &["cannot read"]);
+    let [first, second, third] =
+        [0, 1, 2].map(|index| take_run_count(&site.hosts, index, " download "));
+    assert_eq!((first + second, third), (1, 1));
+    site.engine(&["apply", "plan.json"]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn new_package_lists_allow_no_older_version_and_no_silent_upgrade() {
+    let site = apt_site();
+    let publish = |first: u8, second: u8| {
+        let script = format!(
+            r#"set -e; cd /srv/repository; rm -rf ./* ; for entry in first:{first} second:{second}; do name=${{entry%:*}}; mkdir -p $name/DEBIAN
+  printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: d\n' $name ${{entry#*:}} >$name/DEBIAN/control
+  dpkg-deb -b $name >/dev/null; dpkg-deb -f $name.deb; echo "Filename: ./$name.deb"; echo "Size: $(stat -c %s $name.deb)"
+  echo "SHA256: $(sha256sum $name.deb | cut -d' ' -f1)"; echo; done | gzip >Packages.gz; touch -d @{first}{second}000 Packages.gz"#
+        );
+        site.hosts.sh(0, &script);
+    };
+    let upgrade = [json!({"apt": {"upgrade": "dist", "update_cache": true}})];
+    publish(1, 1);
+    site.hosts.sh(0, "dpkg -i /srv/repository/*.deb");
+    for (first, second, flags, code, versions) in
+        [(2, 1, &[][..], 5, "11"), (4, 2, &["--strict"], 5, "11"), (4, 2, &[], 0, "42")]
+    {
+        publish(3, 1);
+        site.hosts.sh(0, "apt-get -qq update");
+        assert_shows(&plan(&site, &upgrade, flags), &["3 or newer"], &["second"]);
+        publish(first, second);
+        let directory = site.directory.path();
+        let run =
+            Program::engine(["apply", "plan.json"], directory, directory).run().expect_exit(code);
+        assert_eq!(run.err.contains("Not in the plan, but needed"), code == 0, "{}", run.err);
+        assert_eq!(site.hosts.sh(0, "dpkg-query -Wf '${Version}' first second"), versions);
+    }
+}

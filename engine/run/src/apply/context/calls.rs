@@ -2,13 +2,16 @@
 //! compares it with the record.
 
 use super::TaskContext;
+use crate::apply::outcome::no_log::hide_change;
 use crate::apply::outcome::{PlannedCall, TaskOutcome};
 use crate::vars::HostScope;
 use language::diagnostic::Kind as ErrorKind;
-use plan::calls::{Call, Grant};
+use language::unstable::url_passwords;
+use plan::calls::{Call, CallLog, Grant};
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::{Action, Change};
+use protocol::model::format1::read_name_pattern;
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::cell::RefCell;
@@ -21,6 +24,8 @@ const OPEN_ARGUMENTS: [&str; 4] = ["owner", "group", "password", "login_password
 #[derive(Default)]
 struct Tracked {
     call: Option<Call>,
+    /// The rendered `environment` keywords of the call, outermost first.
+    environment: Vec<Value>,
     /// True if the plan shows the call's arguments instead of changes.
     shows_arguments: bool,
     /// Names the task while it is planned as if it ran.
@@ -43,6 +48,27 @@ pub(crate) fn current() -> Option<Call> {
 /// Adds details to the call of the current attempt, if it is tracked.
 pub(crate) fn update(change: impl FnOnce(&mut Call)) {
     with_tracked(|tracked| tracked.call.as_mut().map(change));
+}
+
+/// Returns the value of the current call's `environment` keyword with this index, if it is known.
+/// Rendering it again would repeat its lookups.
+pub(crate) fn environment_layer(index: usize) -> Option<Value> {
+    let layer = with_tracked(|tracked| tracked.environment.get(index).cloned()).flatten();
+    layer.filter(|layer| layer.first_unknown().is_none())
+}
+
+/// Returns true if a part of the current call's environment is known only after apply.
+pub(crate) fn has_unknown_environment() -> bool {
+    let is_unknown = |layer: &Value| layer.first_unknown().is_some();
+    with_tracked(|tracked| tracked.environment.iter().any(is_unknown)) == Some(true)
+}
+
+/// Returns the call that `describe` begins, without making it.
+pub(crate) fn capture(describe: impl FnOnce()) -> Option<Call> {
+    TRACKED.sync_scope(RefCell::default(), || {
+        describe();
+        current()
+    })
 }
 
 /// Records that the plan shows the current call's arguments, which are then all that restricts it.
@@ -68,16 +94,18 @@ impl TaskContext<'_> {
         let mut outcome = work.as_mut().await;
         let Tracked { call, shows_arguments, .. } =
             work.take_value().map(RefCell::into_inner).unwrap_or_default();
-        if let Some(call) = call.filter(|_| self.run.mode.will_be_applied()) {
-            let acts = !outcome.changes.is_empty() || !outcome.unreported.is_empty();
-            let grant = if shows_arguments {
-                Some(Grant::Arguments)
-            } else {
-                (acts && self.runs_command()).then_some(Grant::ListedChanges)
-            };
-            outcome.calls.push(PlannedCall { call, grant, delegate: outcome.delegate.clone() });
+        if let Some(call) = call.filter(|_| self.call_log().is_some()) {
+            let has_effects = !outcome.changes.is_empty() || !outcome.unreported.is_empty();
+            let delegate = outcome.delegate.clone();
+            outcome.calls.push(PlannedCall { call, shows_arguments, has_effects, delegate });
         }
         outcome
+    }
+
+    /// Returns the log of calls, if this run is a plan that keeps one.
+    pub(crate) fn call_log(&self) -> Option<&CallLog> {
+        let mode = &self.run.mode;
+        self.run.options.call_log.as_deref().filter(|_| mode.is_plan() || mode.will_be_applied())
     }
 
     /// Returns true if the task runs a command line, whose change does not show its other arguments.
@@ -87,8 +115,7 @@ impl TaskContext<'_> {
 
     /// Starts tracking a call with these arguments, if the run records calls or is held to them.
     pub(crate) fn begin_call(&self, scope: &HostScope, module: &str, args: &Map) {
-        let records_calls = self.run.mode.will_be_applied() && self.run.options.call_log.is_some();
-        if !records_calls && self.run.rules.reviewed_plan.get().is_none() {
+        if self.call_log().is_none() && self.run.rules.reviewed_plan.get().is_none() {
             return;
         }
         let delegate = match self.effective_keyword("delegate_to", &scope.for_connection()) {
@@ -110,36 +137,67 @@ impl TaskContext<'_> {
         if scope.hidden || !is_built_in {
             call.mark_secret();
         }
-        with_tracked(|tracked| tracked.call = Some(call));
+        let nodes = self.inherited.others.get("environment").into_iter().flatten();
+        let layers =
+            nodes.map(|node| self.run.templates.render_value(node, &scope.template_scope()));
+        // The task reports an error if it runs.
+        let environment: Vec<Value> =
+            layers.map(|layer| layer.unwrap_or_else(|_| Value::unknown("environment"))).collect();
+        let may_run_program = !controller_actions::traits(module).only_touches_files
+            || action.args.iter().any(|(name, _)| name == "validate");
+        if !environment.is_empty() && may_run_program {
+            call.set_environment(environment.clone());
+        }
+        with_tracked(|tracked| (tracked.call, tracked.environment) = (Some(call), environment));
     }
 
     /// Records the calls of a finished task in the plan.
     pub(crate) fn record_calls(&self, outcome: &TaskOutcome) {
-        let log = self.run.options.call_log.as_ref().filter(|_| self.run.mode.will_be_applied());
-        let Some(log) = log else { return };
+        let Some(log) = self.call_log() else { return };
         let mark_disturbed = || {
             let delegates = outcome.calls.iter().filter_map(|call| call.delegate.as_deref());
             delegates.chain([self.host]).for_each(|machine| log.mark_disturbed(machine));
         };
-        let disturbs = has_unlisted_effects(outcome)
-            || !outcome.unreported.is_empty() && !self.is_observed(outcome);
-        // One item may affect the next.
-        if disturbs && outcome.is_loop_result {
+        let disturbs = (has_unlisted_effects(outcome) || !outcome.unreported.is_empty())
+            && !self.is_observed(outcome);
+        // One item may affect the next, and new package lists affect the task that fetches them.
+        let updates_lists = |change: &Change| Kind::of(&change.kind) == Kind::PackageLists;
+        if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(updates_lists)) {
             mark_disturbed();
         }
-        for PlannedCall { call, grant, delegate } in &outcome.calls {
+        let are_changes_vague =
+            self.runs_command() || self.run.mode.will_be_applied() && has_name_with_gaps(outcome);
+        for PlannedCall { call, shows_arguments, has_effects, delegate } in &outcome.calls {
+            let is_binding = are_changes_vague || call.has_environment();
             let mut machines = delegate.as_deref().into_iter().chain([self.host]);
             let may_converge = !outcome.is_failure()
                 && machines.any(|machine| log.grants_declared_state(machine))
                 && call.is_known_except(&OPEN_ARGUMENTS);
-            if let Some(grant) = (*grant).max(may_converge.then_some(Grant::DeclaredState)) {
-                log.record(&self.task_info.path, self.host, call, grant);
-            }
+            let grant = if *shows_arguments {
+                Grant::Arguments
+            } else if may_converge {
+                Grant::DeclaredState
+            } else if is_binding && *has_effects {
+                Grant::ListedChanges
+            } else {
+                continue;
+            };
+            log.record(&self.task_info.path, self.host, call, grant, is_binding);
         }
         if disturbs {
             mark_disturbed();
         }
     }
+}
+
+/// Returns true if the plan stores the name of a change in a form that other names match too.
+fn has_name_with_gaps(outcome: &TaskOutcome) -> bool {
+    let has_gaps = |name: &str| read_name_pattern(&url_passwords::redact(name)).is_some();
+    let unreported = outcome.unreported.iter().map(|action| &action.change);
+    outcome.changes.iter().chain(unreported).any(|change| {
+        has_gaps(&change.name)
+            || outcome.hidden && has_gaps(&hide_change(change, Value::into_secret).name)
+    })
 }
 
 /// Returns true if a task may change more than the plan lists: it runs a program, removes something

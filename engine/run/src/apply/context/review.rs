@@ -56,7 +56,6 @@ impl TaskContext<'_> {
             reviewer.redactors.push(attempt.redactor);
         }
         reviewer.call = calls::current();
-        reviewer.runs_command = self.runs_command();
         if reviewer.is_call_unrestricted() {
             return None;
         }

@@ -1,7 +1,7 @@
 //! The environment variables of a task.
 
 use super::check_mode::may_change_host;
-use crate::apply::context::TaskContext;
+use crate::apply::context::{TaskContext, calls};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Node;
@@ -40,7 +40,7 @@ pub(crate) fn render_environment(
     // The environment may refer to facts, so undefined entries are skipped while gathering facts.
     let gathers_facts =
         controller_actions::has_trait(short_name(&ctx.task.action.module), Trait::GathersFacts);
-    for node in ctx.inherited.others.get("environment").into_iter().flatten() {
+    for (index, node) in ctx.inherited.others.get("environment").into_iter().flatten().enumerate() {
         if gathers_facts && let Some(pairs) = node.as_map() {
             for (key, value) in pairs {
                 match ctx.run.templates.render_value(value, &scope.template_scope()) {
@@ -54,7 +54,8 @@ pub(crate) fn render_environment(
             }
             continue;
         }
-        let value = match ctx.render_keyword(node, "environment", scope) {
+        let render = || ctx.render_keyword(node, "environment", scope);
+        let value = match calls::environment_layer(index).map_or_else(render, Ok) {
             Err(error) if error.kind == Kind::Unknown && !may_change_host(ctx, scope)? => {
                 render_with_placeholders(ctx, scope, node).ok_or(error)?
             }

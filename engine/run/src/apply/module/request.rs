@@ -156,10 +156,16 @@ pub(crate) async fn send_with_journal_step(
     {
         ctx.run.progress.record_observable_command();
     }
-    // The output of a command that may not run is of no use.
+    // The output of a command that may not run, or runs with other variables, is of no use.
+    let is_other_command = conditional_task.is_some() || calls::has_unknown_environment();
+    let is_declared_change = (ctx.task.changed_when.as_ref())
+        .is_some_and(|node| matches!(node.data(), Data::Bool(true)))
+        || !is_declared_read_only && (ctx.task_info.handler || ctx.task.background.is_some());
     let is_observed = ctx.run.options.observes
         && is_observable
-        && !(conditional_task.is_some() && traits.runs_command);
+        && !(traits.only_runs_program
+            && traits.starts_process
+            && (is_other_command || is_declared_change));
     let arguments_text = if ctx.run.mode.is_apply() || live || is_declared_read_only {
         None
     } else {
@@ -284,7 +290,7 @@ pub(crate) async fn send_with_journal_step(
         ctx.record_unevaluated();
     }
     let Completion { mut response, undo_failure, .. } = result?;
-    if is_observed && is_declared_read_only && traits.only_runs_program && !live {
+    if is_observed && traits.only_runs_program && traits.starts_process && !live {
         // A plan lists its warnings apart from the tasks.
         let name = &ctx.task_info.name;
         response.warnings.iter_mut().for_each(|text| *text = format!("{name}: {text}"));
@@ -386,6 +392,7 @@ fn request_reviewer<'a>(
     };
     if modules::registry::traits(module).runs_external_module
         && is_listed(external::call_as_change(args))
+        && !reviewer.is_call_unreviewed()
     {
         return None;
     }

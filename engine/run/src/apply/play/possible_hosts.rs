@@ -4,16 +4,15 @@ use crate::apply::run::Run;
 use crate::apply::run::inventory_state::{
     CertainInventory, ConditionalHost, InventoryAddition, PossibleMember,
 };
+use crate::vars::may_name_group;
 use inventory::Inventory;
-use language::diagnostic::Diagnostic;
 use language::locks::read;
-use language::yaml::Node;
 use protocol::model::text::{Gap, Text};
 use std::collections::{HashMap, HashSet};
 
 /// Adds a play's possible hosts to the inventory, and makes their tasks conditional. Returns the
 /// inventory to restore after the play, or `None` if all hosts of the play are certain.
-pub(super) fn assume(run: &Run, pattern: &str, node: &Node) -> Option<CertainInventory> {
+pub(super) fn assume(run: &Run, pattern: &str) -> Option<CertainInventory> {
     let members = run.inventory.possible_members();
     if members.is_empty() {
         return None;
@@ -23,18 +22,8 @@ pub(super) fn assume(run: &Run, pattern: &str, node: &Node) -> Option<CertainInv
     let (excluded, included): (Vec<&str>, Vec<&str>) =
         pattern.split([',', ':']).map(str::trim).partition(|part| part.starts_with('!'));
     let (mut additions, mut hosts) = (Vec::new(), HashMap::new());
-    for member in &members {
-        let Some(host) = &member.host else {
-            if !named_groups(&inventory, member, &included).is_empty() {
-                let summary =
-                    format!("this play may get hosts whose names depend on {}", member.cause);
-                let warning = Diagnostic::input(summary).at(node.place());
-                run.warn(
-                    warning.note("a saved plan changes nothing on them; plan again afterwards"),
-                );
-            }
-            continue;
-        };
+    let names: Vec<String> = members.iter().map(|member| member.host.to_string()).collect();
+    for (member, host) in members.iter().zip(&names) {
         let is_new = !inventory.hosts.contains_key(host);
         let conditional = || ConditionalHost { cause: member.cause.clone(), is_new };
         let exclusions = named_groups(&inventory, member, &excluded);
@@ -64,13 +53,7 @@ pub(super) fn assume(run: &Run, pattern: &str, node: &Node) -> Option<CertainInv
 fn named_groups(inventory: &Inventory, member: &PossibleMember, parts: &[&str]) -> Vec<String> {
     let names =
         parts.iter().filter_map(|part| part.trim_start_matches(['!', '&']).split('[').next());
-    let may_join = |name: &&str| {
-        // A name that is wholly unknown could be any. Assume that it is not one that the inventory
-        // defines itself, because every later play would be conditional for every host.
-        let is_defined = || inventory.select(name).is_ok_and(|hosts| !hosts.is_empty());
-        member.groups.iter().any(|group| {
-            group.matches(name) && (group.literals().any(|text| !text.is_empty()) || !is_defined())
-        })
-    };
+    let may_join =
+        |name: &&str| member.groups.iter().any(|group| may_name_group(inventory, group, name));
     names.filter(|name| !name.is_empty()).filter(may_join).map(str::to_owned).collect()
 }

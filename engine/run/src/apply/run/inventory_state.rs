@@ -2,9 +2,11 @@
 
 use crate::graph::dependencies::Dependencies;
 use crate::vars::Fleet;
+use inventory::Var;
 use language::diagnostic::Result;
 use language::locks::{lock, read};
 use protocol::model::text::Text;
+use protocol::value::Value;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -37,8 +39,8 @@ pub(crate) enum InventoryAddition {
 /// A host that an `add_host` or `group_by` may put in groups.
 #[derive(Debug, Clone)]
 pub(crate) struct PossibleMember {
-    /// `None` if the host's name is unknown.
-    pub(crate) host: Option<String>,
+    /// The host's name. With gaps, it stands for any number of hosts.
+    pub(crate) host: Text,
     /// The names of the groups, with gaps for their unknown parts.
     pub(crate) groups: Vec<Text>,
     pub(crate) vars: inventory::Vars,
@@ -94,8 +96,25 @@ impl InventoryState {
     }
 
     /// Records an addition that is known only after apply.
-    pub(crate) fn add_possible(&self, member: PossibleMember) {
-        lock(&self.possible_members).push(member);
+    pub(crate) fn add_possible(&self, fleet: &Fleet, member: PossibleMember) {
+        fleet.add_possible_member(&member.host, &member.groups, &member.cause);
+        let mut members = lock(&self.possible_members);
+        let is_alike = |other: &&mut PossibleMember| {
+            other.host == member.host && other.groups == member.groups
+        };
+        if member.host.has_gaps()
+            && let Some(other) = members.iter_mut().find(is_alike)
+        {
+            // One host stands for both, so it has only the values that they share.
+            let names: Vec<String> = other.vars.keys().chain(member.vars.keys()).cloned().collect();
+            for name in names {
+                if other.vars.get(&name).map(Var::raw) != member.vars.get(&name).map(Var::raw) {
+                    other.vars.insert(name, Var::Data(Value::unknown(member.cause.as_str())));
+                }
+            }
+        } else {
+            members.push(member);
+        }
     }
 
     /// Returns the additions that are known only after apply.
@@ -115,6 +134,8 @@ impl InventoryState {
         additions: &[InventoryAddition],
         hosts: HashMap<String, ConditionalHost>,
     ) -> CertainInventory {
+        fleet.set_play_hosts_cause(hosts.values().map(|host| &host.cause).min().cloned());
+        hosts.keys().for_each(|host| fleet.assume_group_variables(host, true));
         *lock(&self.conditional_hosts) = hosts;
         let addition_count = lock(&self.additions).len();
         self.change(fleet, |inventory| {
@@ -126,7 +147,9 @@ impl InventoryState {
 
     /// Takes back the additions of `assume`, and keeps those that tasks have made since.
     pub(crate) fn retract(&self, fleet: &Fleet, certain: CertainInventory) {
-        lock(&self.conditional_hosts).clear();
+        let hosts = std::mem::take(&mut *lock(&self.conditional_hosts));
+        hosts.keys().for_each(|host| fleet.assume_group_variables(host, false));
+        fleet.set_play_hosts_cause(None);
         let CertainInventory { mut inventory, addition_count } = certain;
         for addition in &lock(&self.additions)[addition_count..] {
             addition.apply_to(&mut inventory);

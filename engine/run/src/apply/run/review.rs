@@ -37,8 +37,6 @@ pub(crate) struct Reviewer<'a> {
     pub(crate) may_hide_changes: bool,
     /// The call that makes the changes.
     pub(crate) call: Option<Call>,
-    /// True if the call runs a command line.
-    pub(crate) runs_command: bool,
 }
 
 impl Run {
@@ -60,7 +58,6 @@ impl Run {
             redactors: Vec::new(),
             may_hide_changes: false,
             call: None,
-            runs_command: false,
         })
     }
 
@@ -88,9 +85,14 @@ impl Reviewer<'_> {
         };
         match review.calls().grant(call, fingerprinter) {
             Some(grant) => CallStatus::Granted(grant),
-            None if self.runs_command => CallStatus::Differs,
+            None if review.calls().is_binding() => CallStatus::Differs,
             None => CallStatus::NotRecorded,
         }
+    }
+
+    /// Returns true if the task is bound to other calls than this one.
+    pub(crate) fn is_call_unreviewed(&self) -> bool {
+        self.review().calls().is_binding() && self.call_status() == CallStatus::Differs
     }
 
     /// Returns true if the plan shows the call's arguments instead of changes, so that its changes
@@ -146,8 +148,8 @@ impl Reviewer<'_> {
         let key = self.run.options.fingerprinter.as_ref().map_or("", |sealer| sealer.key());
         // An async job cannot ask the controller about the changes that an excerpt leaves out.
         let subject = loop_subject.filter(|_| request.module != ASYNC_WRAPPER_MODULE);
-        // The agent cannot compare arguments, so it must ask about a command whose arguments differ.
-        let permit = if self.runs_command && self.call_status() == CallStatus::Differs {
+        // The agent cannot compare arguments, so it must ask about a call whose arguments differ.
+        let permit = if self.is_call_unreviewed() {
             TaskPermit::default()
         } else {
             review.permit().excerpt(subject)

@@ -1,6 +1,7 @@
 //! `include_tasks` and `include_role`: each host evaluates what it wants to include. The play adds
 //! the steps once all hosts have done so.
 
+mod candidates;
 mod unknown;
 
 use super::loops::{LoopItems, combine_items};
@@ -71,7 +72,7 @@ pub(crate) async fn request_include(
                 return outcome;
             }
             let PlannedInclude { may_set, is_complete } = plan_uncertain_include(ctx, step).await;
-            // An unknown change would let the apply run any tasks here.
+            // Its tasks are listed, so the include itself need not be.
             let changed = if is_complete { Changed::No } else { outcome.changed };
             TaskOutcome { possibly_set_variables: may_set, changed, ..outcome }
         }

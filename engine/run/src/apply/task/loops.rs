@@ -177,14 +177,10 @@ impl TaskContext<'_> {
 
     /// Returns the scope for an item that depends on `cause`, which is known only after apply.
     pub(crate) fn scope_with_unknown_item(&self, cause: &str) -> HostScope {
-        let mut locals = self
+        let locals = self
             .read_loop_control()
-            .map(|control| control.loop_variables(&[Value::Null], 0))
+            .map(|control| control.unknown_loop_variables(cause))
             .unwrap_or_default();
-        locals.retain(|name, _| {
-            !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var"))
-        });
-        locals.values_mut().for_each(|value| *value = Value::unknown(cause));
         let scope = self.scope.with_locals(locals);
         scope.with_no_log(self.evaluate_no_log(&scope))
     }
@@ -468,6 +464,17 @@ impl LoopControl {
     /// Returns true if `loop_control.label` is set.
     pub(crate) fn is_labelled(&self) -> bool {
         self.label.is_some()
+    }
+
+    /// Returns the loop variables for an item that depends on `cause`, at an unknown position.
+    pub(crate) fn unknown_loop_variables(&self, cause: &str) -> Map {
+        let mut locals = self.loop_variables(&[Value::Null], 0);
+        for (name, value) in &mut locals {
+            if !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var")) {
+                *value = Value::unknown(cause);
+            }
+        }
+        locals
     }
 
     /// Returns the loop variables for one item.

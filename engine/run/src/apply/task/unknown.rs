@@ -34,7 +34,10 @@ impl TaskContext<'_> {
     /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its
     /// host.
     pub(crate) fn mark_failure_unknown(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
-        if !self.run.mode.predicts_apply() || outcome.status != Status::Ok {
+        if !self.run.mode.predicts_apply()
+            || outcome.status != Status::Ok
+            || self.is_observed(outcome)
+        {
             return;
         }
         // A plan can predict failures of file changes, but not of programs.
@@ -45,7 +48,7 @@ impl TaskContext<'_> {
             && modules::registry::is_read_only(module)
             && !modules::registry::traits(module).gathers_standard_facts;
         let is_uncertain = may_fail(outcome) && (!outcome.changes.is_empty() || is_lookup)
-            || !outcome.unreported.is_empty() && !self.is_observed(outcome)
+            || !outcome.unreported.is_empty()
             || outcome.changes.iter().any(runs_program);
         let never_fails = self
             .task
@@ -71,9 +74,16 @@ impl TaskContext<'_> {
             None => result.get("skipped").is_some(),
         };
         let items = outcome.value.get("results").and_then(Value::as_list);
+        // With `check_mode: false`, a command that reports a change has run outside the sandbox.
+        let reports_observed_command = || {
+            let traits = controller_actions::traits(playbook::short_name(&self.task.action.module));
+            !outcome.changes.is_empty()
+                && traits.only_runs_program
+                && self.inherited.innermost_keyword("check_mode").is_none()
+        };
         self.run.options.observes
             && self.run.mode.predicts_apply()
-            && !outcome.unreported.is_empty()
+            && (!outcome.unreported.is_empty() || reports_observed_command())
             && items.map_or_else(|| is_known(&outcome.value), |items| items.iter().all(is_known))
     }
 

@@ -32,6 +32,25 @@ impl Files<'_> {
         }
     }
 
+    /// Checks that a missing path will still be missing, for a result that later tasks rely on.
+    ///
+    /// # Errors
+    /// Returns `ModuleError::Unknown` if the plan installs a package whose files it has not read.
+    #[doc(hidden)]
+    pub fn require_certain_absence(&mut self, path: &Path) -> Result<(), ModuleError> {
+        if self.host.live || !self.host.overlay.installs_packages() {
+            return Ok(());
+        }
+        let resolved = self.resolve(path, false)?;
+        if self.host.overlay.is_absence_a_guess(&resolved) {
+            return Err(ModuleError::Unknown(format!(
+                "{} may be created by an earlier package",
+                resolved.display()
+            )));
+        }
+        Ok(())
+    }
+
     /// Copies a packaged path that the host lacks into the overlay, where it can be read and changed
     /// like any other planned path.
     pub(in crate::files) fn copy_up_packaged(&mut self, resolved: &Path) {

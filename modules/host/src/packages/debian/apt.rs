@@ -336,7 +336,7 @@ impl Packages<'_> {
                     .versions
                     .iter()
                     .filter(|v| spec.accepts(v))
-                    .max_by(|a, b| crate::packages::other_managers::compare_debian_versions(a, b))
+                    .max_by(|a, b| protocol::model::version::compare_debian_versions(a, b))
                     .cloned(),
                 _ => available.candidate,
             };

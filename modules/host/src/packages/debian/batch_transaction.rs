@@ -11,8 +11,8 @@ use super::apt::untranslated_locale;
 use super::control::{Dependency, PackageMetadata, Relation};
 use super::dpkg::{DpkgDatabase, parse_simulation};
 use crate::Command;
-use crate::packages::other_managers::compare_debian_versions;
 use crate::packages::{PackageStep, Packages};
+use protocol::model::version::compare_debian_versions;
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 

@@ -1,7 +1,7 @@
 //! The relationships that a package version declares. See deb-control(5) and chapter 7 of the
 //! Debian Policy.
 
-use crate::packages::other_managers::compare_debian_versions;
+use protocol::model::version::compare_debian_versions;
 use std::cmp::Ordering;
 
 /// The sections of metapackages (`APT::Never-MarkAuto-Sections`, as set by Debian and Ubuntu).

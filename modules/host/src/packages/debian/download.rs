@@ -42,6 +42,35 @@ impl Packages<'_> {
         self.record_origins(ArchiveFormat::Deb, &flags, origins);
     }
 
+    /// Returns the entries of the package lists for `specs`, with their specs.
+    fn listed_paragraphs(&mut self, specs: &[String]) -> Result<Vec<(String, String)>, Unreadable> {
+        let show = self.apt_query("apt-cache", "show", &[], specs)?;
+        let (listed, installed) =
+            (self.host.query_cached(&show)?.stdout_text(), self.dpkg_database()?);
+        let mut by_spec = BTreeMap::new();
+        for paragraph in listed.split("\n\n") {
+            let name = package_name_in(paragraph, &installed);
+            by_spec
+                .entry(format!("{name}={}", control_field(paragraph, "Version")))
+                .or_insert(paragraph);
+        }
+        Ok(specs
+            .iter()
+            .filter_map(|spec| Some((spec.clone(), (*by_spec.get(spec)?).to_owned())))
+            .collect())
+    }
+
+    /// Returns the hashes that the package lists have for `specs`, with their specs.
+    pub(in crate::packages) fn deb_keys(
+        &mut self,
+        specs: &[String],
+    ) -> Result<Vec<(String, String)>, Unreadable> {
+        let paragraphs = self.listed_paragraphs(specs)?.into_iter();
+        let hashes = paragraphs
+            .map(|(spec, paragraph)| (spec, control_field(&paragraph, "SHA256").to_owned()));
+        Ok(hashes.filter(|(_, hash)| !hash.is_empty()).collect())
+    }
+
     /// Downloads the packages `specs`, each given as `name=version`, into a private directory.
     pub(in crate::packages) fn download_debs(
         &mut self,
@@ -50,17 +79,9 @@ impl Packages<'_> {
         directory: &Path,
         mut budget: DownloadBudget,
     ) -> Result<Archives, Unreadable> {
-        let show = self.apt_query("apt-cache", "show", &[], specs)?;
-        let listed = self.host.query(&show)?;
-        let (listed, installed) = (listed.stdout_text(), self.dpkg_database()?);
+        let paragraphs = self.listed_paragraphs(specs)?;
         let (mut archives, mut accepted) = (Archives::new(), BTreeMap::new());
-        for spec in specs {
-            let Some(paragraph) = listed.split("\n\n").find(|paragraph| {
-                let name = package_name_in(paragraph, &installed);
-                *spec == format!("{name}={}", control_field(paragraph, "Version"))
-            }) else {
-                continue;
-            };
+        for (spec, paragraph) in &paragraphs {
             // apt aborts a download that exceeds its listed size.
             let size = control_field(paragraph, "Size").parse().ok().filter(|size| *size > 0);
             let size = size.ok_or_else(|| Unreadable("the package lists lack its size".into()));

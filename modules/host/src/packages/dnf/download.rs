@@ -54,6 +54,28 @@ impl Packages<'_> {
         self.record_origins(ArchiveFormat::Rpm, &options.flags, origins);
     }
 
+    /// Returns what identifies the builds of `specs`, with their specs. dnf cannot print a checksum.
+    pub(in crate::packages) fn rpm_keys(
+        &mut self,
+        specs: &[String],
+        flags: &[String],
+    ) -> Result<Vec<(String, String)>, Unreadable> {
+        const FORMAT: &str =
+            "--qf=%{name}-%{evr}.%{arch} %{repoid} %{downloadsize} %{installsize} %{buildtime}";
+        if is_dnf5() {
+            return Ok(Vec::new());
+        }
+        let options = DnfOptions { flags: flags.to_vec(), ..DnfOptions::default() };
+        let query = [&[FORMAT.to_owned()], specs].concat();
+        let listed = self
+            .run_dnf_query(DNF, |extra| dnf_command(DNF, "repoquery", &query, &options, extra))?
+            .stdout_text();
+        let keys = listed
+            .lines()
+            .filter_map(|line| Some((line.split_once(' ')?.0.to_owned(), line.to_owned())));
+        Ok(keys.filter(|(spec, _)| specs.contains(spec)).collect())
+    }
+
     /// Downloads the packages `specs`, each given as `name-version.arch`, into a private directory.
     /// dnf also downloads those of `possible_dependencies` that they need.
     pub(in crate::packages) fn download_verified_rpms(

@@ -3,6 +3,7 @@
 
 use crate::files::content::desired::MAX_DISPLAYED_BYTES;
 use crate::overlay::package_contents::PackagedKind;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{self, Read};
@@ -23,7 +24,7 @@ const PROGRAM_DIRECTORIES: [&str; 6] = ["/bin", "/boot", "/lib", "/lib64", "/sbi
 const UNIT_DIRECTORIES: [&str; 2] = ["/lib/systemd/system", "/usr/lib/systemd/system"];
 
 /// A file, directory or link in an archive. An account is a name, or an ID if the archive has none.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Member {
     pub(super) kind: PackagedKind,
     pub(super) mode: u32,

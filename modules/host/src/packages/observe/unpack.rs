@@ -9,6 +9,7 @@ use crate::overlay::package_contents::{PackageContents, PackagedFile};
 use crate::packages::Packages;
 use flate2::read::GzDecoder;
 use rustix::process::Signal;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
@@ -16,13 +17,22 @@ use std::path::{Path, PathBuf};
 /// An rpm query format that prints something if installing the package runs a script.
 const RPM_SCRIPTS_FORMAT: &str = "%|PRETRANSPROG?{1}:{}|%|PREINPROG?{1}:{}|%|POSTINPROG?{1}:{}|%|POSTTRANSPROG?{1}:{}|%|TRIGGERSCRIPTPROG?{1}:{}|";
 
+/// What a package's archive contains, whichever host has read it.
+#[derive(Serialize, Deserialize)]
+pub(super) struct ArchiveContents {
+    #[serde(with = "crate::overlay::path_serialization::map")]
+    members: Members,
+    has_scripts: bool,
+    archive_bytes: u64,
+}
+
 impl Packages<'_> {
     /// Returns the contents of a package file, whose path must be absolute.
     pub(super) fn read_archive(
         &mut self,
         archive: &Path,
         format: ArchiveFormat,
-    ) -> Result<PackageContents, Unreadable> {
+    ) -> Result<ArchiveContents, Unreadable> {
         let archive_bytes = archive.metadata()?.len();
         let file = &*archive.to_string_lossy();
         let (members, has_scripts) = match format {
@@ -44,7 +54,7 @@ impl Packages<'_> {
                 )
             }
         };
-        Ok(PackageContents { files: self.place_on_host(members)?, has_scripts, archive_bytes })
+        Ok(ArchiveContents { members, has_scripts, archive_bytes })
     }
 
     /// Runs a program and parses the tar archive that it prints, without storing it.
@@ -75,10 +85,11 @@ impl Packages<'_> {
 
     /// Resolves the members' paths and owners as the package manager will. It follows existing links
     /// to directories, such as `/lib`.
-    fn place_on_host(
+    pub(super) fn place_on_host(
         &mut self,
-        members: Members,
-    ) -> Result<BTreeMap<PathBuf, PackagedFile>, Unreadable> {
+        archive: ArchiveContents,
+    ) -> Result<PackageContents, Unreadable> {
+        let ArchiveContents { members, has_scripts, archive_bytes } = archive;
         let mut directories: HashMap<PathBuf, PathBuf> = HashMap::new();
         let (mut uids, mut gids) = (HashMap::new(), HashMap::new());
         let mut files = BTreeMap::new();
@@ -99,6 +110,6 @@ impl Packages<'_> {
             let file = PackagedFile { kind: member.kind, mode: member.mode, uid, gid };
             files.insert(directories[parent].join(name), file);
         }
-        Ok(files)
+        Ok(PackageContents { files, has_scripts, archive_bytes })
     }
 }

@@ -52,13 +52,29 @@ const VOLATILE_PROGRAMS: [&str; 3] = ["df", "shuf", "uptime"];
 const RANDOM_WORDS: [&str; 8] =
     ["/dev/random", "/dev/urandom", "RANDOM", "SRANDOM", "rand", "randint", "random", "srand"];
 
+/// The states that systemd and its units leave by themselves.
+const PASSING_STATES: [&str; 4] = ["activating", "auto-restart", "reloading", "starting"];
+
 /// Returns a noun phrase for a volatile input of a command, whose line or script is `source`.
 pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String> {
     if candidate_names(source).any(|word| RANDOM_WORDS.contains(&word)) {
         return Some("random values".into());
     }
+    let output = String::from_utf8_lossy(&seen.stdout);
+    let has_read = |state: &str| seen.reads.contains_key(Path::new(state));
+    if has_read(sandbox::SYSTEMD_STATE) && PASSING_STATES.iter().any(|state| output.contains(state))
+    {
+        return Some("a passing state of a service".into());
+    }
+    if has_read(sandbox::NETWORK_STATE) && output.split_whitespace().any(is_countdown) {
+        return Some("the remaining lifetime of an address or route".into());
+    }
     let (path, _) = seen.reads.iter().find(|(path, access)| is_volatile(path, **access, source))?;
     Some(format!("{}, whose results change by themselves", path.display()))
+}
+
+fn is_countdown(word: &str) -> bool {
+    word.strip_suffix("sec").is_some_and(|seconds| seconds.parse::<u64>().is_ok())
 }
 
 fn is_volatile(path: &Path, access: Access, source: &str) -> bool {

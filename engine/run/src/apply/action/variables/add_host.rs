@@ -10,8 +10,7 @@ use inventory::Var;
 use language::diagnostic::{Diagnostic, Result};
 use plan::event::Changed;
 use protocol::arguments::FromValue;
-use protocol::model::format1::read_text;
-use protocol::model::text::Text;
+use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
 
 /// `add_host`: adds a host with its groups and variables.
@@ -128,13 +127,30 @@ pub(crate) fn record_if_conditional(ctx: &TaskContext<'_>, scope: &HostScope, mo
 
 fn record_possible_host(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map, cause: &str) {
     let groups = ["groups", "groupname", "group"].map(|name| group_names(ctx, scope, &args, name));
-    let name = ["name", "hostname", "host"].iter().find_map(|name| args.shift_remove(*name));
-    let name = name.filter(|name| name.first_unknown().is_none()).map(|n| n.reveal().to_string());
-    let name = name.filter(|name| transport::validate_host_or_user_name(name).is_ok());
-    let (host, port) = name.as_deref().map(split_port).unzip();
-    if let Some(port) = port.flatten() {
-        args.entry("ansible_ssh_port".into()).or_insert(Value::Int(port.into()));
-    }
+    let name = ["name", "hostname", "host"]
+        .into_iter()
+        .find_map(|name| Some((name, args.shift_remove(name)?)));
+    let name = name.map_or_else(
+        || Text::gap(Gap::Unknown),
+        |(name, value)| known_text(ctx, scope, name, &value),
+    );
+    let host = if name.has_gaps() {
+        // The plan cannot tell which machine this is, so it must not connect to any.
+        for variable in ["ansible_connection", "ansible_host"] {
+            args.insert(variable.into(), Value::unknown(cause));
+        }
+        let without_port = name.split(':').into_iter().next().filter(Text::has_gaps);
+        without_port.unwrap_or_else(|| Text::gap(Gap::Unknown))
+    } else if transport::validate_host_or_user_name(name.literal_prefix()).is_ok() {
+        let (host, port) = split_port(name.literal_prefix());
+        if let Some(port) = port {
+            args.entry("ansible_ssh_port".into()).or_insert(Value::Int(port.into()));
+        }
+        Text::literal(host)
+    } else {
+        // The task fails if it runs.
+        return;
+    };
     args.retain(|name, _| !matches!(name.as_str(), Some("groups" | "groupname")));
     let vars = args.iter().map(|(k, v)| (k.to_string(), Var::Data(v.clone()))).collect();
     record_possible(
@@ -145,26 +161,38 @@ fn record_possible_host(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map,
 
 fn record_possible_group(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, cause: &str) {
     let groups = ["key", "parents"].map(|name| group_names(ctx, scope, args, name)).concat();
-    let (host, vars) = (Some(ctx.host.to_owned()), inventory::Vars::default());
+    let (host, vars) = (Text::literal(ctx.host), inventory::Vars::default());
     record_possible(ctx, PossibleMember { host, groups, vars, cause: cause.into() });
 }
 
 fn record_possible(ctx: &TaskContext<'_>, member: PossibleMember) {
     if ctx.run.mode.is_plan() {
-        ctx.run.inventory.add_possible(member);
+        ctx.run.inventory.add_possible(&ctx.run.fleet, member);
     }
 }
 
 /// Returns the group names in an argument, with gaps for their unknown parts.
 fn group_names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, name: &str) -> Vec<Text> {
     let Some(value) = args.get(name) else { return Vec::new() };
-    let partial = unrendered_argument(ctx, name)
-        .filter(|_| value.first_unknown().is_some())
-        .and_then(|node| ctx.run.templates.render_partial(node, &scope.template_scope()));
     let names = match value.as_list() {
-        Some(names) => names.iter().map(|name| name.reveal().to_string()).collect(),
-        None => vec![partial.unwrap_or_else(|| value.reveal().to_string())],
+        Some(names) => names.iter().map(whole_text).collect(),
+        None => vec![known_text(ctx, scope, name, value)],
     };
-    let names = names.iter().flat_map(|names| names.split(',')).map(|name| read_text(name.trim()));
-    names.map(|name| name.map_literals(|text| text.replace(' ', "-"))).collect()
+    let names = names.iter().flat_map(|names| names.split(','));
+    names.map(|name| name.trim().map_literals(|text| text.replace(' ', "-"))).collect()
+}
+
+/// Returns the value of the argument `name`, with gaps for its unknown parts.
+fn known_text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, value: &Value) -> Text {
+    unrendered_argument(ctx, name)
+        .filter(|_| value.first_unknown().is_some() && !scope.hidden)
+        .and_then(|node| ctx.run.templates.render_with_gaps(node, &scope.template_scope()))
+        .unwrap_or_else(|| whole_text(value))
+}
+
+fn whole_text(value: &Value) -> Text {
+    match value.first_unknown() {
+        Some(_) => Text::gap(Gap::Unknown),
+        None => Text::literal(value.reveal().to_string()),
+    }
 }

@@ -389,8 +389,12 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
         }
         display.placeholder_cause = Some(cause.into());
         rendered = text.to_string().into();
+        calls::update(|call| call.set_partial_template(text));
     } else if rendered.has_secret() {
         display.redacted = if_redacted(partial_text);
+    }
+    if ctx.run.mode.is_apply() {
+        calls::update(|call| call.set_rendered_template(rendered.clone()));
     }
     if rendered.has_secret() || scope.hidden {
         mark_content_secret("copy", &mut args);

@@ -1,7 +1,7 @@
 //! Includes whose condition or target is unknown at plan time. Anything that their tasks may set,
 //! notify or change is unknown from then on.
 
-use super::resolve_include;
+use super::{candidates, resolve_include};
 use crate::apply::context::{TaskContext, UncertainInclude};
 use crate::apply::module::arguments::render_arguments;
 use crate::apply::module::mark_changes_unknown;
@@ -13,10 +13,8 @@ use crate::vars::prediction::without_executing;
 use crate::vars::{HostScope, RoleInstance, UncertainNames};
 use language::locks::{read, write};
 use language::template::Condition;
-use language::yaml::{Data, Node};
-use playbook::{search, short_name};
+use plan::calls::{Call, Grant};
 use protocol::value::{Map, Value};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -32,23 +30,42 @@ pub(crate) struct PlannedInclude {
 /// In a plan, marks everything that the tasks of an uncertain include could set, notify or change
 /// as unknown.
 pub(crate) async fn plan_uncertain_include(ctx: &TaskContext<'_>, step: &Step) -> PlannedInclude {
-    let Some((requests, are_exact)) = without_executing(|| possible_requests(ctx, step)) else {
+    let Some(possible) = without_executing(|| possible_requests(ctx, step)) else {
         return mark_all_unknown(ctx).await;
     };
-    let is_complete = are_exact && ctx.run.mode.predicts_apply();
+    let is_complete =
+        !possible.has_unknown_items && !possible.has_unknown_name && ctx.run.mode.predicts_apply();
     let mut planned = PlannedInclude { may_set: Vec::new(), is_complete };
-    for request in requests {
+    if let Some(log) = ctx.call_log().filter(|_| possible.has_unknown_items) {
+        // One item may affect the next.
+        log.mark_disturbed(ctx.host);
+    }
+    for request in &possible.requests {
         let PlannedInclude { may_set, is_complete } =
-            expand_possible_include(ctx, step, &request).await;
+            expand_possible_include(ctx, step, request, possible.has_unknown_items).await;
         planned.may_set.extend(may_set);
         planned.is_complete &= is_complete;
     }
+    if possible.may_be_others {
+        planned.may_set.extend(mark_all_unknown(ctx).await.may_set);
+    }
     planned
+}
+
+/// Extends the allowance to the tasks of an include that the plan cannot list.
+fn allow_unlisted_tasks(ctx: &TaskContext<'_>) {
+    let Some(log) = ctx.call_log() else { return };
+    log.mark_disturbed(ctx.host);
+    if log.grants_declared_state(ctx.host) {
+        let call = Call::new(&ctx.task.action.module, Value::Null, Value::Null);
+        log.record(&ctx.task_info.path, ctx.host, &call, Grant::UnlistedTasks, false);
+    }
 }
 
 /// Marks all the host's variables and resources as unknown, for an include whose content is unknown
 /// at plan time.
 async fn mark_all_unknown(ctx: &TaskContext<'_>) -> PlannedInclude {
+    allow_unlisted_tasks(ctx);
     let origin = if ctx.run.mode.is_offline() {
         offline::declare_unknown_include(ctx);
         offline::commit_declarations(ctx);
@@ -62,96 +79,83 @@ async fn mark_all_unknown(ctx: &TaskContext<'_>) -> PlannedInclude {
     PlannedInclude { may_set, is_complete: false }
 }
 
-/// Returns every request that the include may make, and whether its items and files are known.
-/// Returns `None` if it could include any file or role.
-fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<(Vec<IncludeRequest>, bool)> {
-    let mut are_exact = true;
+/// The requests that an uncertain include may make.
+#[derive(Default)]
+struct PossibleRequests {
+    requests: Vec<IncludeRequest>,
+    /// True if one unknown item stands for any number of them.
+    has_unknown_items: bool,
+    has_unknown_name: bool,
+    /// True if the name may also be one that has no request.
+    may_be_others: bool,
+}
+
+/// Returns `None` if nothing is known about the file or role.
+fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<PossibleRequests> {
+    let mut possible = PossibleRequests::default();
     let item_scopes: Vec<(HostScope, Map)> = match &ctx.task.looped {
         None => vec![(ctx.scope.clone(), Map::default())],
         Some(task_loop) => {
             let control = ctx.read_loop_control().ok()?;
-            let items = match ctx.loop_items(task_loop).ok()? {
-                LoopItems::Known(items) => items,
+            let items = match ctx.loop_items(task_loop) {
+                Ok(items) => items,
+                // The items may be defined if the apply gets here.
+                Err(_) if ctx.run.mode.is_plan() => LoopItems::Unknown("the loop's items".into()),
+                Err(_) => return None,
+            };
+            let locals: Vec<Map> = match items {
+                LoopItems::Known(items) => {
+                    (0..items.len()).map(|number| control.loop_variables(&items, number)).collect()
+                }
                 LoopItems::Unknown(cause) => {
-                    are_exact = false;
-                    vec![Value::unknown(cause)]
+                    possible.has_unknown_items = true;
+                    vec![control.unknown_loop_variables(&cause)]
                 }
             };
-            let locals = (0..items.len()).map(|number| control.loop_variables(&items, number));
-            locals.map(|locals| (ctx.scope.with_locals(locals.clone()), locals)).collect()
+            locals
+                .into_iter()
+                .map(|locals| (ctx.scope.with_locals(locals.clone()), locals))
+                .collect()
         }
     };
-    let mut requests = Vec::new();
     for (item_index, (scope, locals)) in item_scopes.into_iter().enumerate() {
         if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &scope), Ok((Condition::False, _)))
         {
             continue;
         }
         let args = render_arguments(ctx, &scope).ok()?;
-        are_exact &= args.values().all(|value| value.first_unknown().is_none());
-        for args in arguments_per_candidate(ctx, &scope, args)? {
-            let request = resolve_include(ctx, step, &scope, locals.clone(), &args).ok()?;
-            requests.push(IncludeRequest { item_index, ..request });
+        possible.has_unknown_name |= args.values().any(|value| value.first_unknown().is_some());
+        let candidates = candidates::find(ctx, &scope, args)?;
+        let count_before = possible.requests.len();
+        for args in &candidates.arguments {
+            match resolve_include(ctx, step, &scope, locals.clone(), args) {
+                Ok(request) => possible.requests.push(IncludeRequest { item_index, ..request }),
+                // The apply cannot include it either.
+                Err(_) if ctx.run.mode.is_plan() => {}
+                Err(_) => return None,
+            }
         }
+        possible.may_be_others |= !candidates.are_all || possible.requests.len() == count_before;
+        possible.has_unknown_name |= possible.may_be_others;
     }
-    Some((requests, are_exact))
+    Some(possible)
 }
 
-/// Returns the include's arguments once for each file that its name may resolve to.
-fn arguments_per_candidate(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    args: Map,
-) -> Option<Vec<Map>> {
-    let names = ["file", "_raw_params", "name", "role"];
-    let Some(name) = names
-        .into_iter()
-        .find(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
-    else {
-        return Some(vec![args]);
-    };
-    if short_name(&ctx.task.action.module) == "include_role" {
-        return None;
-    }
-    let name_node =
-        ctx.task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node).or(ctx
-            .task
-            .action
-            .free_form
-            .as_ref())?;
-    let pattern = file_name_glob(ctx, scope, name_node)?;
-    let role = ctx.inherited.role.as_ref().map(|role| role.role.path.as_path());
-    let directories = search::task_search_path(role, &ctx.inherited.dirs, &ctx.batch.instance.dir);
-    let files = directories
-        .iter()
-        .map(|directory| language::template::glob(&directory.join(&pattern)))
-        .find(|files| !files.is_empty())?;
-    let args_for_file = |file: PathBuf| {
-        let mut args = args.clone();
-        args.insert(name.into(), file.display().to_string().into());
-        args
-    };
-    Some(files.into_iter().map(args_for_file).collect())
-}
-
-/// Returns a glob for a file name, with `*` for its unknown parts, or `None` if no part is known.
-fn file_name_glob(ctx: &TaskContext<'_>, scope: &HostScope, name_node: &Node) -> Option<String> {
-    let (mut pattern, mut rest) = (String::new(), name_node.as_str()?);
-    while let Some((before, (expression, after))) =
-        rest.split_once("{{").and_then(|(before, after)| Some((before, after.split_once("}}")?)))
-    {
-        pattern.push_str(before);
-        let part =
-            Node::new(name_node.place().clone(), Data::Str(format!("{{{{{expression}}}}}").into()));
-        let value = ctx.run.templates.render_value(&part, &scope.template_scope()).ok()?;
-        match value.first_unknown() {
-            Some(_) => pattern.push('*'),
-            None => pattern.push_str(&value.reveal().to_string()),
+/// Makes the variables that these steps assign unknown, because an earlier pass may have set them.
+fn forget_assigned_variables(ctx: &TaskContext<'_>, steps: &[Arc<Step>], include_name: &str) {
+    for step in steps {
+        let Some(task) = step.task() else { continue };
+        let facts =
+            task.action.args.iter().map(|(name, _)| name).filter(|_| step.module() == "set_fact");
+        for name in task.registered_names().chain(facts) {
+            let origin = format!("which {include_name} may set");
+            ctx.run.fleet.add_uncertain_variables(
+                ctx.host,
+                UncertainNames::Set(name.clone()),
+                origin,
+            );
         }
-        rest = after;
     }
-    pattern.push_str(rest);
-    (pattern != "*" && !pattern.contains("{%")).then_some(pattern)
 }
 
 /// Expands one file or role that may be included, and marks what its tasks could set or change as
@@ -160,6 +164,7 @@ async fn expand_possible_include(
     ctx: &TaskContext<'_>,
     step: &Step,
     request: &IncludeRequest,
+    may_repeat: bool,
 ) -> PlannedInclude {
     if std::iter::successors(ctx.uncertain_include.as_ref(), |uncertain_include| {
         uncertain_include.parent.as_ref()
@@ -167,6 +172,7 @@ async fn expand_possible_include(
     .any(|uncertain_include| uncertain_include.key == request.key)
     {
         // The file includes itself and has already been processed.
+        allow_unlisted_tasks(ctx);
         return PlannedInclude::default();
     }
     let name = match &request.include_target {
@@ -180,6 +186,9 @@ async fn expand_possible_include(
     let Ok(expansion) = expand_include(ctx.run, ctx.batch, step, request) else {
         return mark_all_unknown(ctx).await;
     };
+    if may_repeat && ctx.run.mode.is_plan() {
+        forget_assigned_variables(ctx, &expansion.steps, &name);
+    }
     let is_included_role = |role: &Arc<RoleInstance>| {
         let is_target =
             matches!(&request.include_target, IncludeTarget::Role(call) if call.name == role.name);

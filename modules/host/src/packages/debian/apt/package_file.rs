@@ -81,11 +81,8 @@ impl Packages<'_> {
         }
         if let Some(newer) = installed.filter(|installed_version| {
             !downgrade
-                && crate::packages::other_managers::compare_debian_versions(
-                    installed_version,
-                    version,
-                )
-                .is_gt()
+                && protocol::model::version::compare_debian_versions(installed_version, version)
+                    .is_gt()
         }) {
             let hint = format!(
                 "{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`"
