@@ -1,5 +1,7 @@
 //! One machine's record, written by several logins.
 
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 use tests::{Hosts, Program};
 
 /// Returns a function that writes the given play keys to `site.yaml`, and runs `engine` as a login.

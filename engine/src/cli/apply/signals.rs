@@ -1,6 +1,6 @@
 //! Handles Ctrl-C and SIGTERM during an apply.
 
-use super::final_summary;
+use super::summary::final_summary;
 use language::diagnostic::EXIT_INTERRUPTED;
 use report::live::ProgressDisplay;
 use run::apply::Run;
