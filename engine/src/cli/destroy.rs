@@ -125,7 +125,10 @@ impl Destroy {
                 code
             }
         };
-        let changes_hosts = plan.totals().has_work();
+        // The hosts must record that the project has gone, or no other owner could ever remove what it shares.
+        let releases_resources =
+            scope.has_shared_resources() && !self.check && (self.yes || Terminal::open().is_some());
+        let changes_hosts = plan.totals().has_work() || releases_resources;
         if !changes_hosts && machine_plans.is_empty() {
             if exit_code == EXIT_DONE {
                 print("Nothing to destroy.\n");
@@ -202,6 +205,8 @@ impl Destroy {
         }
         let question = if removes_machines {
             "Remove all of this? All data on the machines is lost, including that of other projects."
+        } else if !plan.totals().has_work() {
+            "Nothing is removed. Give up this project's share in the resources that are kept?"
         } else {
             "Remove these resources? This cannot be undone."
         };

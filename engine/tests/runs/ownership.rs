@@ -98,6 +98,18 @@ fn a_moved_inventory_keeps_its_resources() {
 }
 
 #[test]
+fn an_inventory_that_only_a_teammate_has_is_not_taken_over() {
+    let project = project();
+    project.write("live", HOSTS);
+    project.run_with(0, "apply -y -i live -e team=ann", &[("USER", "ann"), ("LOGNAME", "ann")]);
+    std::fs::remove_file(project.path("live")).unwrap();
+    assert!(project.run(0, "apply -y -i hosts -e team=bob --prune").contains("left alone"));
+    assert_eq!(project.lines("admins"), ["ann", "bob"]);
+    project.run(0, "apply -y -i hosts -e team=bob --prune -e engine_inventory_aliases=live");
+    assert_eq!(project.lines("admins"), ["bob"]);
+}
+
+#[test]
 fn the_last_owner_removes_what_another_project_created() {
     let project = project();
     for command in ["apply -e team=ann", "destroy"] {
@@ -122,6 +134,19 @@ fn an_undo_restores_ownership_even_after_a_rename() {
 }
 
 #[test]
+fn a_file_that_an_undo_restored_is_pruned_under_a_new_host_name() {
+    let project = project();
+    let task = "copy: {dest: '{{ playbook_dir }}/{{ file }}', content: '{{ v }}'}";
+    project.write("site.yaml", format!("- {{hosts: all, gather_facts: false, tasks: [{task}]}}"));
+    project.run(0, "apply -y -i hosts -e file=old -e v=1");
+    project.run(0, "apply -y -i hosts -e file=old -e v=2");
+    project.run(0, "undo -y -i hosts");
+    project.write("hosts", "b ansible_connection=local engine_host_aliases=a");
+    project.run(0, "apply -y -i hosts -e file=new -e v=2 --prune");
+    assert!(!project.path("old").exists());
+}
+
+#[test]
 fn only_adopted_resources_are_pruned() {
     let project = project();
     project.write("admins", "root\nbob\neve\n");
@@ -139,7 +164,7 @@ fn a_failed_apply_is_drift_until_all_of_the_hosts_tasks_have_run() {
     let project = project();
     project.run(0, "apply -y -i hosts -e team=ann");
     project.write("broken", "");
-    project.run(3, "apply -y -i hosts -e team=ann");
+    project.run(3, "apply -y -i hosts -e team=ann --skip-tags other");
     project.run(0, "apply -y -i hosts --tags other");
     assert!(project.run(2, "drift -i hosts --format json").contains("unfinished_run"));
     std::fs::remove_file(project.path("broken")).unwrap();
@@ -202,7 +227,7 @@ fn destroy_by_name_honours_the_protection_beside_the_playbook() {
     let project = project();
     git(&project, "init");
     project.write(".engine-project", "shop");
-    project.write("plays/group_vars/all.yaml", "engine_protect: ['file *data']");
+    project.write("plays/group_vars/all.yaml", "engine_protect: ['file /*']");
     let task = "{copy: {dest: '{{ playbook_dir }}/data', content: x}, environment: {API_TOKEN: swordfish}}";
     project
         .write("plays/app.yaml", format!("- {{hosts: a, gather_facts: false, tasks: [{task}]}}"));

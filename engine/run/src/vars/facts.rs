@@ -31,6 +31,8 @@ const CONNECTION_VARIABLES: &[&str] = &[
     "ansible_timeout",
     "ansible_user",
     "engine_allow_lockout",
+    "engine_host_aliases",
+    "engine_inventory_aliases",
     "engine_site",
 ];
 

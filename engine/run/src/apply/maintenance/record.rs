@@ -136,9 +136,7 @@ impl Run {
                 tried.insert(user);
             }
             record.parts.sort_by_key(|part| (part.user == "root", part.user.clone()));
-            let inventories: Vec<_> =
-                record.summaries().flat_map(|summary| summary.inventories.clone()).collect();
-            self.find_former_inventories(host, &inventories);
+            self.find_former_inventories(host, &record.summaries().collect::<Vec<_>>());
             if let Some(name) = self.former_host_name(&record) {
                 record.recorded_name = name;
             }

@@ -20,6 +20,11 @@ pub(crate) enum PrunePoint {
     EndOfBatch,
 }
 
+pub(crate) fn may_start_unit(step: &Step) -> bool {
+    playbook::controller_actions::traits(step.module()).controls_systemd_units
+        || step.module() == "systemd_unit"
+}
+
 /// Returns the point that precedes a step, if there is one.
 pub(crate) fn before(batch: &Batch, step: &Step) -> Option<PrunePoint> {
     let task = match &step.kind {
@@ -28,7 +33,7 @@ pub(crate) fn before(batch: &Batch, step: &Step) -> Option<PrunePoint> {
         _ => return None,
     };
     let traits = playbook::controller_actions::traits(step.module());
-    if traits.controls_systemd_units || step.module() == "systemd_unit" {
+    if may_start_unit(step) {
         return Some(PrunePoint::UnitStart);
     }
     let is_post_task = |item: &Item| matches!(item, Item::Task(other) if Arc::ptr_eq(other, task));
@@ -38,6 +43,18 @@ pub(crate) fn before(batch: &Batch, step: &Step) -> Option<PrunePoint> {
         || only_reads
         || batch.instance.play.post_tasks.iter().any(is_post_task))
     .then_some(PrunePoint::Check)
+}
+
+/// Returns true if the host may have something to prune before a task, which must then wait for
+/// the earlier ones.
+pub(super) fn may_prune_before(run: &Run, batch: &Batch, step: &Step, host: &str) -> bool {
+    let Some(point) = run.pruning.in_play.get().and_then(|_| before(batch, step)) else {
+        return false;
+    };
+    run.pruning.with_host(host, |state| match point {
+        PrunePoint::UnitStart => !state.has_declared_all_units,
+        _ => !state.early_checks.contains(&step.id),
+    })
 }
 
 /// Prunes these hosts before a step, or without a step at the end of the batch.

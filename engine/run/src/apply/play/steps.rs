@@ -188,8 +188,7 @@ impl Batch {
                 }
             }
             StepKind::Task(task) => {
-                if run.pruning.in_play.get().is_some() && prune_points::before(self, step).is_some()
-                {
+                if prune_points::may_prune_before(run, self, step, host) {
                     slot.wait_for_earlier_steps().await;
                     slot.wait_for_turn().await;
                     if should_run_step(run, step, host) {

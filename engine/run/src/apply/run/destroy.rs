@@ -13,6 +13,7 @@ pub struct DestroyScope {
     /// Descriptions of what the destroy leaves on each host.
     pub(crate) leftovers: GroupedWarnings,
     pub(crate) is_incomplete: AtomicBool,
+    pub(crate) has_shared_resources: AtomicBool,
 }
 
 impl DestroyScope {
@@ -23,6 +24,7 @@ impl DestroyScope {
             role,
             leftovers: GroupedWarnings::default(),
             is_incomplete: AtomicBool::new(false),
+            has_shared_resources: AtomicBool::new(false),
         }
     }
 
@@ -30,6 +32,12 @@ impl DestroyScope {
     #[doc(hidden)]
     pub fn is_incomplete(&self) -> bool {
         self.is_incomplete.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if the project may keep other owners from removing their resources.
+    #[doc(hidden)]
+    pub fn has_shared_resources(&self) -> bool {
+        self.has_shared_resources.load(Ordering::Relaxed)
     }
 
     /// Returns true unless only one role is removed.

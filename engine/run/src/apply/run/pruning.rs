@@ -10,7 +10,7 @@ use language::locks::lock;
 use plan::event::{TaskInfo, TaskResult};
 use protocol::hash_map::HashMap;
 use protocol::model::resource::ResourceId;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// Prunes a host before a step, or without a step at the end of a batch.
@@ -40,6 +40,12 @@ pub(crate) struct HostPruning {
     pub(crate) planned: IndexMap<u32, (Arc<TaskInfo>, TaskResult)>,
     /// The play in which no further orphan can be removed.
     pub(crate) finished_play: Option<String>,
+    /// The homes of the other operators who have records on the host.
+    pub(crate) operator_homes: BTreeSet<String>,
+    /// The IDs of the checks in the current play that are known to come too early.
+    pub(crate) early_checks: HashSet<u32>,
+    /// True once the run has declared every unit that the project has created.
+    pub(crate) has_declared_all_units: bool,
 }
 
 impl Pruning {

@@ -1,6 +1,7 @@
 //! The records that hosts keep about runs, and how later runs use them.
 
 pub(crate) mod commit;
+mod former_inventories;
 pub(crate) mod former_names;
 pub(crate) mod journal;
 mod keys;

@@ -68,6 +68,8 @@ pub struct Generation {
     pub host: String,
     /// Its start time in RFC 3339 format.
     pub began: String,
+    /// Who started it, as `user@machine`.
+    pub by: String,
     /// The repository clone, if the project is named only after a directory.
     pub clone_id: Option<String>,
     /// Its inventory.
@@ -104,6 +106,7 @@ impl RecordedRun {
                 project: self.run.project.clone(),
                 host: host_run.host.clone(),
                 began: self.run.began.clone(),
+                by: self.run.by.clone(),
                 clone_id: self.run.clone.clone(),
                 inventory: self.inventory.clone(),
                 playbooks: self.playbooks.clone(),
@@ -268,6 +271,7 @@ impl Ledger {
             outcome: Some(ended.outcome),
             has_work_left: !has_succeeded,
             omits_tasks: scope.omits_tasks,
+            selection: scope.selection.clone(),
             inventory: scope.inventory.clone(),
             playbooks: scope.playbooks.clone(),
         });
@@ -283,8 +287,11 @@ impl Ledger {
                 past.run.hosts.iter().any(|a| run.hosts.iter().any(|b| a.host == b.host));
             let is_same_project =
                 past.run.project == run.project || scope.playbooks.contains(&past.run.project);
-            let covers_tasks =
-                if is_undo(report) { past.is_undo } else { !scope.omits_tasks || past.omits_tasks };
+            let covers_tasks = if is_undo(report) {
+                past.is_undo
+            } else {
+                !scope.omits_tasks || past.selection == scope.selection
+            };
             if is_same_host
                 && is_same_project
                 && covers_tasks

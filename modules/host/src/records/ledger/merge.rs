@@ -317,6 +317,9 @@ fn update_entry(
         entry.origin = origin;
     }
     entry.is_removal_due = false;
+    if finding.sets_content || id.part.is_some() {
+        entry.restored_contents.clear();
+    }
     if !finding.existed && !finding.absent && Kind::of(&finding.kind).is_always_declared() {
         entry.origin = Origin::Created;
     }

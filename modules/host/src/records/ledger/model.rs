@@ -55,6 +55,8 @@ pub(super) struct RecordedRun {
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) omits_tasks: bool,
     #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) selection: String,
+    #[serde(default, skip_serializing_if = "is_default")]
     pub(super) inventory: InventoryId,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) playbooks: BTreeSet<String>,
@@ -117,6 +119,9 @@ pub(super) struct ResourceRecord {
     /// True if an undo has removed it, so that the next apply determines its origin again.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_reverted: bool,
+    /// The contents that the project wrote earlier, and that an undo may have restored.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) restored_contents: Vec<RecordedContent>,
     /// True if a prune was to remove it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_removal_due: bool,

@@ -1,7 +1,7 @@
 //! Returns ownership to its earlier state when runs are undone.
 //!
 //! Each run saves, beside its undo data, the records of the resources that the project owned before
-//! the run and not after it. An undo may be partial, so the host decides which records return.
+//! the run and has lost or rewritten. An undo may be partial, so the host decides which records return.
 
 use super::compare::PartIndexCache;
 use super::model::{Deployment, Ledger, Origin, ResourceRecord, TaskStatus};
@@ -53,7 +53,12 @@ pub(super) fn save(
         .resources
         .iter()
         .filter(|(id, entry)| {
-            entry.is_owned() && !after.resources.get(*id).is_some_and(ResourceRecord::is_owned)
+            entry.is_owned()
+                && !after.resources.get(*id).is_some_and(|now| {
+                    now.is_owned()
+                        && now.content == entry.content
+                        && now.restored_contents.len() >= entry.restored_contents.len()
+                })
         })
         .map(|(id, _)| id.clone())
         .collect();
@@ -91,6 +96,16 @@ pub(super) fn restore(
                 .iter_mut()
                 .for_each(|task| task.status = TaskStatus::Dropped(undo_run.to_owned()));
             earlier.resources.values_mut().for_each(|entry| entry.is_removal_due = true);
+            for (id, entry) in earlier.resources.iter().filter(|(id, _)| restored.contains(*id)) {
+                if let Some(current) = deployment.resources.get_mut(id) {
+                    let contents = entry.content.iter().chain(&entry.restored_contents);
+                    let new: Vec<_> = contents
+                        .filter(|content| !current.restored_contents.contains(content))
+                        .cloned()
+                        .collect();
+                    current.restored_contents.extend(new);
+                }
+            }
             deployment.absorb(earlier);
         }
     }

@@ -116,6 +116,12 @@ impl Orphan {
             || self.id.path().is_some_and(|path| super::removal::unit_name(&path).is_some())
     }
 
+    /// Returns true for the file of a unit that a task may still declare.
+    #[doc(hidden)]
+    pub fn is_unit_declared(&self) -> bool {
+        self.is_unit_declared
+    }
+
     /// Orders removals so that nothing is removed while another orphan still needs it.
     fn removal_order(&self) -> (u8, std::cmp::Reverse<usize>) {
         let depth = |path: &Path| path.components().count();

@@ -178,6 +178,7 @@ impl RunReport {
     pub(super) fn covers_task(&self, task: &TaskRecord) -> bool {
         (self.role.is_none() || self.role.as_deref() == task.role())
             && self.scope.covers_inventory(&task.source.inventory)
+            && !self.scope.is_other_operators_copy(task)
     }
 }
 

@@ -306,8 +306,9 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
     if !orphan
         .entry
         .content
-        .as_ref()
-        .is_some_and(|content| content.matches_text(&index.text_of(&ranges)))
+        .iter()
+        .chain(&orphan.entry.restored_contents)
+        .any(|content| content.matches_text(&index.text_of(&ranges)))
     {
         return Ok(Some(Retention::temporary(CHANGED_REASON)));
     }
@@ -449,10 +450,9 @@ fn reason_to_keep(
             compare::read_container(host, &orphan.id, "")?.is_none_or(|text| text.is_empty());
         return Ok((!is_empty).then(|| "it has other content".to_owned()));
     }
-    let is_unchanged = entry
-        .content
-        .as_ref()
-        .map(|content| compare::has_content(host, path, &found, content))
-        .transpose()?;
-    Ok((is_unchanged != Some(true)).then(|| CHANGED_REASON.to_owned()))
+    let mut is_unchanged = false;
+    for content in entry.content.iter().chain(&entry.restored_contents) {
+        is_unchanged = is_unchanged || compare::has_content(host, path, &found, content)?;
+    }
+    Ok((!is_unchanged).then(|| CHANGED_REASON.to_owned()))
 }

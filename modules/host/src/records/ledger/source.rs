@@ -1,6 +1,6 @@
 //! Where a task comes from, and which recorded tasks a run is responsible for.
 
-use super::model::is_default;
+use super::model::{TaskRecord, is_default};
 use super::prune::Orphan;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -49,6 +49,12 @@ pub struct RunScope {
     pub playbooks: BTreeSet<String>,
     /// True if tags, `--target` or `--start-at-task` leave out some of the host's tasks.
     pub omits_tasks: bool,
+    /// A digest of those options, if it omits tasks.
+    pub selection: String,
+    /// The names of the tasks that ran without `become`, if the machine has other operators.
+    pub login_tasks: BTreeSet<String>,
+    /// The home directories of those operators.
+    pub operator_homes: BTreeSet<String>,
     /// True if every host has run every task, including those that it delegates.
     pub is_complete_everywhere: bool,
     /// True for `engine destroy`.
@@ -69,6 +75,22 @@ pub(super) fn may_be_same_inventory(a: &[String], b: &[String]) -> bool {
 }
 
 impl RunScope {
+    /// Returns true if this is another operator's ledger, and the task manages that operator's own
+    /// copy of a resource, as a path with `~` or a crontab is.
+    pub(super) fn is_other_operators_copy(&self, task: &TaskRecord) -> bool {
+        self.login_tasks.contains(&task.name)
+            && std::env::var("HOME").is_ok_and(|home| {
+                self.operator_homes.contains(&home)
+                    && task.claims.iter().any(|claim| {
+                        claim
+                            .id
+                            .whole()
+                            .path()
+                            .map_or(claim.id.part.is_some(), |path| path.starts_with(&home))
+                    })
+            })
+    }
+
     /// Returns true if what was applied with this inventory belongs to the run.
     pub fn covers_inventory(&self, inventory: &[String]) -> bool {
         may_be_same_inventory(&self.inventory, inventory)

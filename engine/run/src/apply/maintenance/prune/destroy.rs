@@ -110,6 +110,12 @@ impl Run {
             destroy.is_incomplete.store(true, Ordering::Relaxed);
             destroy.leftovers.add(host, format!("anything that tasks created as {} is kept: that user has no home directory for a ledger", part.user));
         }
+        let has_other_owners =
+            !inspection.other_names.is_empty() || inspection.inventories.len() > 1;
+        if !inspection.handed_over.is_empty() || has_other_owners && !inspection.orphans.is_empty()
+        {
+            destroy.has_shared_resources.store(true, Ordering::Relaxed);
+        }
         for (playbook, other) in &inspection.handed_over {
             destroy.leftovers.add(
                 host,

@@ -110,17 +110,25 @@ impl Outlook {
         }
     }
 
+    /// Returns the IDs of the steps that a declaration follows before the next flush.
+    fn steps_before_last_declaration(&self) -> impl Iterator<Item = u32> {
+        let stages = self.in_play.split(|step| matches!(step.kind, StepKind::Flush(_)));
+        stages
+            .flat_map(|steps| &steps[..steps.iter().rposition(may_declare).unwrap_or(0)])
+            .map(|step| step.id)
+    }
+
     fn add_upcoming_tasks(&self, report: &mut RunReport) {
         let mut tasks = DeclaredTasks(std::mem::take(&mut report.skipped));
         for step in self.in_play.iter().chain(&self.later) {
-            match step.task() {
-                Some(task)
-                    if step.module() == "systemd_unit" && self.point == PrunePoint::UnitStart =>
-                {
-                    tasks.add_upcoming_unit_task(task)
-                }
-                Some(task) => tasks.add_unrendered_task(task),
-                None => {}
+            let Some(task) = step.task() else { continue };
+            // The task that starts a renamed unit resembles the one that started its predecessor.
+            let is_about_other_unit = self.point == PrunePoint::UnitStart
+                && prune_points::may_start_unit(step)
+                && (tasks.add_named_unit(task)
+                    || playbook::controller_actions::traits(step.module()).controls_systemd_units);
+            if !is_about_other_unit {
+                tasks.add_unrendered_task(task);
             }
         }
         report.skipped = tasks.0;
@@ -129,6 +137,10 @@ impl Outlook {
     /// Returns true if an orphan is to be removed now. `is_notified` is true if one of its handlers
     /// is about to run.
     fn is_due(&self, orphan: &Orphan, is_notified: bool) -> bool {
+        // Without its file, the unit could not be stopped later.
+        if orphan.is_unit_declared() {
+            return false;
+        }
         let has_passed = orphan.stage().is_some_and(|stage| {
             stage.play == self.stage.play
                 && (stage.flushes <= self.stage.flushes || self.is_play_declared)
@@ -169,6 +181,9 @@ fn prune_in_play<'a>(
     host: &'a str,
 ) -> BoxFuture<'a, ()> {
     Box::pin(async move {
+        if step.is_none() {
+            run.pruning.with_host(host, |state| state.early_checks.clear());
+        }
         let finished_play = run.pruning.with_host(host, |state| state.finished_play.clone());
         if finished_play == run.records.source.stage(host).map(|stage| stage.play)
             || run.progress.has_failed(host)
@@ -176,9 +191,11 @@ fn prune_in_play<'a>(
         {
             return;
         }
-        if let Some(outlook) = Outlook::new(run, batch, step, host)
-            && outlook.should_prune(batch, run.progress.any_notified(host))
-        {
+        let Some(outlook) = Outlook::new(run, batch, step, host) else { return };
+        run.pruning.with_host(host, |state| {
+            state.early_checks.extend(outlook.steps_before_last_declaration())
+        });
+        if outlook.should_prune(batch, run.progress.any_notified(host)) {
             prune_due_orphans(run, batch, host, &outlook).await;
         }
     })
@@ -197,6 +214,8 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
     else {
         return;
     };
+    let has_units = ledgers.iter().flat_map(|ledger| &ledger.orphans).any(Orphan::is_unit);
+    run.pruning.with_host(host, |state| state.has_declared_all_units = !has_units);
     if outlook.is_play_declared {
         run.pruning.with_host(host, |state| state.finished_play = Some(outlook.stage.play.clone()));
     }
@@ -215,9 +234,14 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
         let flush = outlook.in_play.iter().find(|step| matches!(step.kind, StepKind::Flush(_)));
         let (notifications, warnings) =
             (&Notifications::in_play(host, batch, flush), &GroupedWarnings::default());
-        HostPruner { run, options, host, notifications, warnings, kept: IndexMap::new() }
-            .remove_all(&ledgers)
-            .await;
+        let mut pruner =
+            HostPruner { run, options, host, notifications, warnings, kept: IndexMap::new() };
+        pruner.remove_all(&ledgers).await;
+        // A file that stays may break its handler, and the run would then end without saying why.
+        if run.mode.is_apply() && ledgers.iter().flat_map(|ledger| &ledger.orphans).any(is_notified)
+        {
+            pruner.warn_about_kept_resources();
+        }
         warnings.emit(run);
     }
 }

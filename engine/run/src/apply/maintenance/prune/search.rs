@@ -76,7 +76,14 @@ impl Run {
     ) -> Result<Vec<LedgerOrphans>> {
         let record = self.read_record(host).await?;
         let report = &mut report.clone();
-        report.scope.former_inventories = self.scope_on(host).former_inventories;
+        let operators = record
+            .parts
+            .iter()
+            .filter(|part| record.is_other_operator(self.options.project.as_deref(), part));
+        let homes = operators.filter_map(|part| part.summary.part.home.clone());
+        self.pruning.with_host(host, |state| state.operator_homes.extend(homes));
+        // The record has revealed more about what the run is responsible for.
+        *report.scope = self.scope_on(host);
         let ledgers = self.inspect_ledgers(&record, report).await?;
         record.warn_about_unread_parts(warnings);
         // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
@@ -154,19 +161,6 @@ impl Run {
             });
             if self.is_destroy() {
                 self.list_unreachable_resources(record, part, &inspection);
-            } else if record.is_other_operator(project, part) {
-                // With `~` in a path, or a crontab, the same task manages a resource for each login.
-                inspection.orphans.retain(|orphan| {
-                    let whole = orphan.id().whole();
-                    let is_personal = whole
-                        .path()
-                        .map_or(orphan.id().part.is_some(), |path| part.is_in_home(&path));
-                    !is_personal
-                        || !self
-                            .records
-                            .ledger_usage
-                            .has_run_as_login(&record.host, &orphan.task.name)
-                });
             }
             ledgers.push((part.login.clone(), inspection));
         }

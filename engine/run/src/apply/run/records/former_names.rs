@@ -19,6 +19,9 @@ use remote::unstable::{SentRequest, take_task_owners};
 use std::collections::HashSet;
 use std::sync::Mutex;
 
+/// The variable that lists the former names of a host.
+const HOST_ALIASES: &str = "engine_host_aliases";
+
 /// The findings from the hosts' ledgers.
 #[derive(Default)]
 pub(crate) struct FormerNames {
@@ -87,6 +90,20 @@ impl Run {
         })
     }
 
+    /// Returns the names whose entries a host takes over: those that were found, and those that the
+    /// user has listed.
+    pub(super) fn former_names_of(&self, host: &str) -> Vec<TaskOwner> {
+        let project = self.options.project.clone().unwrap_or_default();
+        let listed = self
+            .list_variable(host, HOST_ALIASES)
+            .into_iter()
+            .map(|name| TaskOwner { project: project.clone(), host: name });
+        listed
+            .filter(|name| self.may_be_former_name(host, name))
+            .chain(self.records.former_names.for_host(host))
+            .collect()
+    }
+
     fn warn_if_checkout_is_outdated(&self) {
         for commit in self.last_commits().iter().filter(|commit| self.commit.lacks(commit)) {
             let warning = Diagnostic::input(format!(
@@ -121,7 +138,7 @@ impl Run {
     async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<SentRequest>> {
         let owners = take_task_owners(&self.remotes, host).await;
         if let Some(owners) = &owners {
-            self.find_former_inventories(host, &owners.inventories);
+            self.query_former_inventories(host, &owners.inventories).await;
         }
         let report = self
             .run_report(host)
@@ -148,7 +165,7 @@ impl Run {
             .iter()
             .flat_map(|inspection| inspection.inventories.clone())
             .collect();
-        if self.find_former_inventories(host, &inventories) {
+        if self.query_former_inventories(host, &inventories).await {
             ledger_inspections =
                 await_inspections(host, inspect(self.run_report(host)?).await).await;
         }
@@ -255,7 +272,8 @@ impl Run {
         // Of the `tasks` recorded under that name, this run also declares `same`; `missing` counts
         // the run's other tasks. Accept the name if tasks were only added or only removed, and at
         // least half of the recorded ones remain.
-        let is_match = (*missing == 0 || same == tasks) && same * 2 >= *tasks;
+        let is_match = (*missing == 0 || same == tasks) && same * 2 >= *tasks
+            || self.former_names_of(host).contains(name);
         if name.host != host {
             let until_suffix =
                 if last.is_empty() { String::new() } else { format!(" until {last}") };
@@ -264,10 +282,13 @@ impl Run {
             } else {
                 "resources applied under that name are left in place"
             };
-            self.warn(Diagnostic::input(format!(
+            let warning = Diagnostic::input(format!(
                 "{host} was known as {}{until_suffix}: {consequence}",
                 name.host
-            )));
+            ));
+            let hint =
+                format!("to take them over, list that name in the host variable `{HOST_ALIASES}`");
+            self.warn(if is_match { warning } else { warning.hint(hint) });
         }
         is_match
     }

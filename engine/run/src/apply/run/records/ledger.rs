@@ -307,7 +307,7 @@ impl Run {
             && !self.is_stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
             && incomplete_count == 0;
-        let formerly = self.records.former_names.for_host(host);
+        let formerly = self.former_names_of(host);
         Some(HostRun {
             host: host.to_owned(),
             ok: counts.ok + received,

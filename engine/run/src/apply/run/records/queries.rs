@@ -68,9 +68,9 @@ impl LedgerUsage {
         }
     }
 
-    /// Returns true if a task of this name has run on the host without `become`.
-    pub(crate) fn has_run_as_login(&self, host: &str, task: &str) -> bool {
-        lock(&self.0).get(host).is_some_and(|usage| usage.login_tasks.contains(task))
+    /// Returns the names of the tasks that have run on a host without `become`.
+    pub(super) fn login_tasks(&self, host: &str) -> BTreeSet<String> {
+        lock(&self.0).get(host).map(|usage| usage.login_tasks.clone()).unwrap_or_default()
     }
 
     /// Records that another host's task has run on `delegate`.

@@ -54,17 +54,17 @@ impl DeclaredTasks {
         self.0.may_contain_task(name, location)
     }
 
-    /// Adds a task that is still to run. If it has a literal `name` argument, the only unit that it
-    /// can declare has that name.
-    pub(crate) fn add_upcoming_unit_task(&mut self, task: &Task) {
+    /// Adds the unit that an upcoming task names. Returns false if the name is a template.
+    pub(crate) fn add_named_unit(&mut self, task: &Task) -> bool {
         let Some(name) = argument(task, &["name"]).filter(|name| !name.contains('{')) else {
-            return self.add_unrendered_task(task);
+            return false;
         };
-        for target in [format!("*/{name}"), format!("*/{name}.*")] {
+        for (directory, suffix) in [("", ""), ("", ".*"), ("*/", ""), ("*/", ".*")] {
             let mut skipped = SkippedTask::default();
-            skipped.target = Some(target);
+            skipped.target = Some(format!("{directory}{name}{suffix}"));
             self.0.add(skipped);
         }
+        true
     }
 
     /// Adds a task whose name was never rendered.

@@ -1,23 +1,20 @@
 //! The repository, inventory and playbook files that a run's tasks come from. Together they decide
 //! which records on a machine belong to the run.
 
-use super::commit::was_ever_tracked;
 use crate::apply::run::{PlayOccurrence, Run};
 use host::unstable::{InventoryId, RunScope, Stage, TaskSource};
-use indexmap::{IndexMap, IndexSet};
 use language::files::checkout::repository_root;
 use language::files::project::Project;
 use language::locks::{lock, read};
 use playbook::{Item, Play, short_name};
 use protocol::hash_map::HashMap;
-use protocol::ledger::TaskOwner;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// Represents any list of hosts on the command line.
-const HOST_LIST: &str = "(host list)";
+pub(super) const HOST_LIST: &str = "(host list)";
 
 /// Where a run's tasks come from.
 #[derive(Default)]
@@ -25,7 +22,7 @@ pub(crate) struct RunSource {
     playbooks: OnceLock<Playbooks>,
     /// The directory that inventory paths are relative to, and the inventory.
     inventory: OnceLock<(PathBuf, InventoryId)>,
-    former_inventories: Mutex<HashMap<String, BTreeSet<InventoryId>>>,
+    pub(super) former_inventories: Mutex<HashMap<String, BTreeSet<InventoryId>>>,
     position: Mutex<Position>,
 }
 
@@ -121,16 +118,22 @@ impl RunSource {
 }
 
 impl Run {
-    fn inventory_root_and_id(&self) -> &(PathBuf, InventoryId) {
+    pub(super) fn inventory_root_and_id(&self) -> &(PathBuf, InventoryId) {
         self.records.source.inventory.get_or_init(|| {
             let playbooks = self.records.source.playbooks.get();
             let directory = playbooks.and_then(|playbooks| playbooks.directory.clone());
             let directory = directory.unwrap_or_else(|| resolve(Path::new(".")));
             let root = repository_root(&directory).unwrap_or(&directory).to_owned();
+            let current = read(&self.fleet.inventory);
+            let files: BTreeSet<&PathBuf> =
+                current.hosts.values().filter_map(|host| host.source.as_ref()).collect();
             let describe = |source: &PathBuf| {
                 if inventory::is_host_list(&source.to_string_lossy()) {
                     return HOST_LIST.to_owned();
                 }
+                // `-i production` and `-i production/hosts` are the same inventory.
+                let mut inside = files.iter().copied().filter(|file| file.starts_with(source));
+                let source = inside.next().filter(|_| inside.next().is_none()).unwrap_or(source);
                 // Two inventories may link to one script, and differ in the variables beside it.
                 let source = Path::new(".").join(source);
                 let path =
@@ -140,8 +143,7 @@ impl Run {
                     };
                 path.strip_prefix(&root).unwrap_or(&path).display().to_string()
             };
-            let sources: BTreeSet<String> =
-                read(&self.fleet.inventory).sources.iter().map(describe).collect();
+            let sources: BTreeSet<String> = current.sources.iter().map(describe).collect();
             (root, sources.into_iter().collect())
         })
     }
@@ -176,6 +178,11 @@ impl Run {
     pub(crate) fn scope_on(&self, host: &str) -> RunScope {
         let source = &self.records.source;
         let has_play = self.is_destroy() || self.records.ledger_usage.has_play(host);
+        let omits_tasks = self.selects_tasks() || !has_play;
+        let tags = &self.compiler.selection;
+        let selection =
+            (has_play, &tags.only, &tags.skip, &self.options.start_at, &self.options.targets);
+        let operator_homes = self.pruning.with_host(host, |state| state.operator_homes.clone());
         RunScope {
             inventory: self.inventory_id().clone(),
             former_inventories: lock(&source.former_inventories)
@@ -187,75 +194,21 @@ impl Run {
                 .get()
                 .map(|playbooks| playbooks.shared.clone())
                 .unwrap_or_default(),
-            omits_tasks: self.selects_tasks() || !has_play,
+            omits_tasks,
+            selection: if omits_tasks {
+                format!("{:.12x}", Sha256::digest(format!("{selection:?}")))
+            } else {
+                String::new()
+            },
+            login_tasks: if operator_homes.is_empty() {
+                BTreeSet::new()
+            } else {
+                self.records.ledger_usage.login_tasks(host)
+            },
+            operator_homes,
             is_destroy: self.is_destroy(),
             elapsed: self.records.started.elapsed(),
             ..RunScope::default()
         }
     }
-
-    /// Finds the inventories in a host's records that are this run's under another path. Returns
-    /// true if any of them is new.
-    pub(crate) fn find_former_inventories(
-        &self,
-        host: &str,
-        recorded: &[(TaskOwner, InventoryId)],
-    ) -> bool {
-        let (root, current) = self.inventory_root_and_id();
-        let mut by_project: IndexMap<&String, IndexSet<&InventoryId>> = IndexMap::new();
-        let playbooks = self.scope_on(host).playbooks;
-        for (owner, inventory) in recorded {
-            let project = self.options.project.as_ref().unwrap_or(&owner.project);
-            let is_related = owner.project == *project
-                || playbooks.contains(&owner.project)
-                || self.options.former_project_names.contains(&owner.project);
-            if is_related
-                && (owner.host == host
-                    || !read(&self.fleet.inventory).hosts.contains_key(&owner.host))
-            {
-                by_project.entry(project).or_default().insert(inventory);
-            }
-        }
-        let mut has_found_any = false;
-        for inventories in by_project.values() {
-            for other in inventories.iter().filter(|other| **other != current) {
-                if is_former_inventory(root, current, other, inventories.len() == 1) {
-                    tracing::debug!(
-                        host,
-                        ?other,
-                        "the inventory has another path in the host's records"
-                    );
-                    let mut former = lock(&self.records.source.former_inventories);
-                    has_found_any |=
-                        former.entry(host.to_owned()).or_default().insert((*other).clone());
-                }
-            }
-        }
-        has_found_any
-    }
-}
-
-/// Returns true if `other` is the inventory `current` before it was moved or extended. Less evidence
-/// is needed if it `is_only_one` that the project has on the host.
-fn is_former_inventory(
-    root: &Path,
-    current: &[String],
-    other: &[String],
-    is_only_one: bool,
-) -> bool {
-    let is_missing = |source: &String| !root.join(source).exists();
-    if !is_only_one {
-        let is_deleted = |source: &String| {
-            source == HOST_LIST || is_missing(source) && was_ever_tracked(root, source)
-        };
-        return other.iter().any(is_deleted)
-            && other.iter().all(|source| is_deleted(source) || current.contains(source));
-    }
-    let contains = |outer: &[String], inner: &[String]| {
-        inner.iter().all(|source| {
-            is_missing(source)
-                || outer.iter().any(|parent| root.join(source).starts_with(root.join(parent)))
-        })
-    };
-    contains(current, other) || contains(other, current)
 }
