@@ -385,7 +385,7 @@ fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
     let look_at_all = "{stat: {path: '{{ item }}'}, loop: [gone, settings], register: r}";
     for (first, second, code) in [
         (restore, "command: touch out, when: r.changed", 0),
-        (look, "template: {dest: out, src: installer}, when: not r.stat.exists", 0),
+        (look, "template: {dest: out, src: in.j2}, when: not r.stat.exists", 0),
         (
             look_at_all,
             "copy: {dest: out, content: x}, loop: '{{ r.results }}', when: not item.stat.exists",
@@ -395,6 +395,7 @@ fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
         (restore, "file: {path: stray, state: absent}, when: r.changed", 5),
     ] {
         let project = disturbed_project(&format!("\n    - {first}\n    - {{{second}}}"));
+        project.write("in.j2", "text");
         assert!(project.run(0, "plan --out plan.json").contains("may also bring"));
         project.run(code, "apply plan.json");
         assert_eq!(project.path("out").exists(), code == 0, "{second}");
@@ -407,5 +408,22 @@ fn a_plan_that_is_not_saved_states_the_allowance_too() {
     let project = disturbed_project("\n    - copy: {dest: settings, content: ours}");
     for (command, count) in [("plan", 1), ("plan --format markdown", 1), ("plan --strict", 0)] {
         assert_eq!(project.run(0, command).matches("may also bring").count(), count, "{command}");
+    }
+}
+
+#[test]
+fn nothing_is_stored_about_the_parts_of_hidden_content() {
+    for (mode, keyword, is_stored) in [
+        ("0644", "", true),
+        ("0600", "", false),
+        ("0644", ", diff: false", false),
+        ("0644", ", no_log: true", false),
+    ] {
+        let task = format!(
+            "{{copy: {{dest: out, content: 'pin=12 {{{{ probe.rc }}}}', mode: '{mode}'}}{keyword}}}"
+        );
+        let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
+        project.run(0, "plan --out plan.json");
+        assert_eq!(read(&project, "plan.json").contains("\"outline\""), is_stored, "{task}");
     }
 }

@@ -194,7 +194,8 @@ fn a_basic_file_command_affects_only_the_paths_that_it_names() {
 
 #[test]
 fn a_command_with_an_unknown_environment_is_not_observed() {
-    let project = project("ping:", "shell: 'echo ${#A}', environment: {A: '{{ 9 | random }}'}");
+    let project =
+        project("ping:", "shell: 'printf %s $A | wc -c', environment: {A: '{{ 9 | random }}'}");
     check_observed(&project, &[UNKNOWN]);
     assert_eq!(project.lines("out"), ["got 1"]);
 }

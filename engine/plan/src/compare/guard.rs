@@ -3,9 +3,7 @@
 use super::difference::{self, Difference};
 use super::loader::Vintage;
 use super::stand_ins::{IncludedTasks, UnknownHosts};
-use super::{
-    ARGUMENTS_FIELD, Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include,
-};
+use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
 use crate::calls::{CallIndex, Grant, HostCalls, ReviewedCall, TaskCalls};
 use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
@@ -342,9 +340,9 @@ impl Guard {
         // This stands for a dry run that failed. The real changes follow.
         let loaded: Vec<_> = loaded.filter(|change| change.resource.kind() != Kind::Task).collect();
         // Nobody can tell what a command or an external module destroys.
-        let runs_program = loaded.iter().any(|change| {
-            change.action == Action::Run || change.attribute(ARGUMENTS_FIELD).is_some()
-        });
+        let runs_program = loaded
+            .iter()
+            .any(|change| change.action == Action::Run || change.resource.kind() == Kind::Other);
         let is_unlisted_task =
             enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host);
         let is_granted = match call {

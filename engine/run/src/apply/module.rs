@@ -105,6 +105,7 @@ fn with_placeholders_for(
     args: &Map,
     names: &[&str],
 ) -> Option<PartialArguments> {
+    let is_public = |text: &Text| placeholder::is_public_content(ctx, scope, args, text);
     let (mut args, mut has_secret) = (args.clone(), false);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
         let name = name.as_str().filter(|name| names.contains(name))?;
@@ -118,7 +119,7 @@ fn with_placeholders_for(
             .render_with_gaps(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
         has_secret |= value.has_secret() || text.has(Gap::Secret);
         *value = text.to_string().into();
-        if CONTENT_ARGUMENTS.contains(&name) {
+        if CONTENT_ARGUMENTS.contains(&name) && is_public(&text) {
             calls::update(|call| call.set_partial_argument(name, text));
         }
     }

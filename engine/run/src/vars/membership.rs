@@ -195,11 +195,14 @@ impl Scope for PartlyKnownGroups {
         Some(Binding::Value(cause.map_or_else(|| hosts.clone(), Value::unknown)))
     }
     fn names(&self) -> Vec<String> {
-        self.certain
-            .as_map()
-            .into_iter()
-            .flat_map(|groups| groups.keys())
+        let existing = self.certain.as_map().into_iter().flat_map(|groups| groups.keys());
+        // Their unknown hosts make whatever goes through all groups unknown.
+        let possible = self.new.iter().map(|(pattern, _)| pattern.to_string());
+        existing
             .map(Value::to_string)
+            .chain(possible)
+            .collect::<IndexSet<_>>()
+            .into_iter()
             .collect()
     }
     fn search_path(&self, _kind: &str) -> Vec<std::path::PathBuf> {

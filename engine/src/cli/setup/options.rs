@@ -213,7 +213,7 @@ pub(crate) struct ConnectionOptions {
 /// Options that decide how a plan is made.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct PlanningOptions {
-    /// While planning, run commands with `changed_when: false` in a read-only sandbox, and read the
+    /// While planning, run commands in a read-only sandbox to get their results, and read the
     /// packages that would be installed [env: ENGINE_OBSERVE]
     #[arg(long)]
     pub(crate) observe: bool,

@@ -27,6 +27,10 @@ const UNUSED_RESULT_TIMEOUT: Duration = Duration::from_secs(2);
 const UNIT_DIRECTORIES: [&str; 5] =
     ["/etc/init.d", "/etc/systemd", "/lib/systemd", "/run/systemd", "/usr/lib/systemd"];
 
+/// Parts of the names of the unit properties that may hold secrets.
+const SECRET_UNIT_SETTINGS: [&str; 5] =
+    ["Credential", "Environment", "ExecReload", "ExecStart", "ExecStop"];
+
 /// Private files up to this size are compared with a command's output.
 const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
 /// A shorter word of output could occur in a file by chance.
@@ -173,8 +177,11 @@ impl Host {
     /// it would accept another directory.
     fn is_default_temporary_file(&self, path: &Path, source: &str) -> bool {
         let directory = PathBuf::from(self.env_var("TMPDIR").unwrap_or_else(|| "/tmp".into()));
-        directory.canonicalize().is_ok_and(|directory| path.parent() == Some(&directory))
-            && !is_named_or_present(path, source)
+        // A file without a name is opened through its directory.
+        directory.canonicalize().is_ok_and(|directory| {
+            path == directory
+                || path.parent() == Some(&directory) && !is_named_or_present(path, source)
+        })
     }
 
     /// Records where a hindered command writes, and returns the reason for the plan.
@@ -262,6 +269,13 @@ impl Host {
         let is_redacted = returns.values().skip(1).any(Value::has_secret) && seen.stderr.is_empty();
         if is_redacted || output.trim().is_empty() {
             return false;
+        }
+        // systemd has read the unit's file on the command's behalf.
+        let shows_setting = |word: &&str| output.contains(word) || source.contains(word);
+        if seen.reads.contains_key(Path::new(sandbox::SYSTEMD_STATE))
+            && SECRET_UNIT_SETTINGS.iter().any(shows_setting)
+        {
+            return true;
         }
         let mut files = seen.reads.iter().filter(|(path, access)| {
             **access == Access::Content && !path.starts_with("/proc") && path.is_file()

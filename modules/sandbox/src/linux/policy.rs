@@ -156,6 +156,11 @@ impl Policy {
             SYS_symlinkat => self.refuse_write(tracee, PathArgument(b, c)),
             SYS_linkat => self.refuse_write(tracee, PathArgument(c, d)),
 
+            // Libraries ask as they start. Outside the sandbox, the flag is not set.
+            SYS_prctl if a as c_int == PR_GET_NO_NEW_PRIVS => Ok(Verdict::Return(0)),
+            SYS_prctl if (a as c_int, b as c_int) == (PR_CAP_AMBIENT, PR_CAP_AMBIENT_IS_SET) => {
+                Ok(Verdict::Continue)
+            }
             SYS_connect => self.connect(tracee, b, c),
             // The command has a session of its own, so its process groups contain nothing else.
             SYS_kill if a as pid_t == 0 => Ok(Verdict::Continue),

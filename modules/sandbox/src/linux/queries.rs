@@ -22,7 +22,7 @@ pub(super) const SYSTEMD_SOCKETS: [&str; 2] =
 
 const PROGRAM_DIRECTORIES: [&str; 4] = ["/bin", "/sbin", "/usr/bin", "/usr/sbin"];
 
-const SYSTEMCTL_VERBS: &str = "cat get-default is-active is-enabled is-failed is-system-running \
+const SYSTEMCTL_VERBS: &str = "cat is-active is-enabled is-failed is-system-running \
     list-unit-files list-units show";
 const SYSTEMCTL_FLAGS: &str = "-a -l -q --all --failed --full --no-legend --no-pager --plain \
     --quiet --system --value --version";

@@ -13,7 +13,7 @@ use playbook::controller_actions;
 use protocol::change::{Action, Change, Field, PartialContent};
 use protocol::model::format1::read_text;
 use protocol::model::kind::Kind;
-use protocol::model::text::NOT_SHOWN;
+use protocol::model::text::{NOT_SHOWN, Text};
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
 
@@ -129,13 +129,9 @@ fn is_withheld(
     let is_built_in =
         modules::registry::find(module).is_some() || controller_actions::find(module).is_some();
     let traits = modules::registry::traits(module);
-    let is_world_readable = |mode: &Value| match mode.reveal() {
-        Value::Int(bits) => bits & 0o4 != 0,
-        mode => u32::from_str_radix(&mode.to_string(), 8).is_ok_and(|bits| bits & 0o4 != 0),
-    };
     let is_private_content = (super::CONTENT_ARGUMENTS.contains(&name)
         || traits.file_content_arguments.contains(&name))
-        && args.get("mode").is_some_and(|mode| !is_world_readable(mode));
+        && has_private_mode(args);
     let is_withheld = match ctx.evaluate_diff(scope) {
         Some(shows_content) => !shows_content,
         None => is_private_content,
@@ -145,6 +141,30 @@ fn is_withheld(
         calls::update(plan::calls::Call::mark_secret);
     }
     is_withheld
+}
+
+fn has_private_mode(args: &Map) -> bool {
+    let is_world_readable = |mode: &Value| match mode.reveal() {
+        Value::Int(bits) => bits & 0o4 != 0,
+        mode => u32::from_str_radix(&mode.to_string(), 8).is_ok_and(|bits| bits & 0o4 != 0),
+    };
+    args.get("mode").is_some_and(|mode| !is_world_readable(mode))
+}
+
+/// Returns true if a plan may show all known parts of a task's content. Otherwise it must not store
+/// their lengths and fingerprints, from which short parts can be guessed.
+pub(super) fn is_public_content(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+    content: &Text,
+) -> bool {
+    let text = content.to_string();
+    let redactor = ctx.run.host_secrets.result_redactor(ctx.host);
+    ctx.evaluate_diff(scope).unwrap_or_else(|| !has_private_mode(args))
+        && redactor.is_none_or(|redactor| redactor.redact_text(&text) == text)
+        && url_passwords::redact(&text) == text
+        && !private_keys::is_in(&text)
 }
 
 /// Returns a value without the dictionary entries that look like credentials.

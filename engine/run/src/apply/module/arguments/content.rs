@@ -4,6 +4,7 @@
 use super::{argument_diagnostic, directory};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::ContentDisplay;
+use crate::apply::module::placeholder::is_public_content;
 use crate::apply::run::redaction::{Redactor, with_kubernetes_secrets_marked};
 use crate::explain::Input;
 use crate::vars::HostScope;
@@ -389,7 +390,9 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
         }
         display.placeholder_cause = Some(cause.into());
         rendered = text.to_string().into();
-        calls::update(|call| call.set_partial_template(text));
+        if is_public_content(ctx, scope, &args, &text) {
+            calls::update(|call| call.set_partial_template(text));
+        }
     } else if rendered.has_secret() {
         display.redacted = if_redacted(partial_text);
     }

@@ -82,7 +82,9 @@ fn nearby_roles(ctx: &TaskContext<'_>, pattern: &str) -> IndexSet<String> {
     let beside_playbook = ctx.batch.instance.dir.join("roles");
     let directories =
         current_role(ctx).and_then(Path::parent).into_iter().chain([&*beside_playbook]);
-    directories.flat_map(|directory| matching_names(directory, pattern)).collect()
+    let files =
+        directories.flat_map(|directory| matching_names(directory, &format!("{pattern}/tasks/*")));
+    files.filter_map(|file| Some(file.rsplit_once("/tasks/")?.0.to_owned())).collect()
 }
 
 /// Returns the paths that match a glob in a directory, relative to it.
