@@ -13,7 +13,6 @@ use plan::{Plan, Recorder};
 use report::live::ProgressDisplay;
 use report::plan::text;
 use run::apply::{PruneSettings, Run, TaskInjection};
-use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
@@ -214,6 +213,7 @@ impl TestRun<'_> {
         let session = self.new_session()?;
         let run = session.new_run(false, recorder.clone())?;
         runtime()?.block_on(async {
+            run.note_playbooks(&session.playbooks);
             run.drift(&self.hosts, session.project(), &[]).await;
             run.remotes.close().await;
         });
@@ -223,8 +223,10 @@ impl TestRun<'_> {
     /// Checks that the created resources can be removed, by applying an empty playbook for the same
     /// project with pruning.
     fn check_removal(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
+        // The playbook's directory is a part of the inventory's identity.
+        let playbook = self.session.playbooks.first().and_then(|path| path.canonicalize().ok());
         let empty_playbook = (
-            PathBuf::from("nothing.yaml"),
+            playbook.unwrap_or_default().with_file_name("nothing.yaml"),
             "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned(),
         );
         let project = self.session.project().map(str::to_owned);

@@ -70,3 +70,37 @@ fn the_resources_of_a_later_include_are_left_alone() {
     project.run(0, "apply -y -i hosts");
     project.run(0, "plan -i hosts --prune --detailed-exitcode");
 }
+
+#[test]
+fn a_link_goes_with_its_target_even_if_the_play_was_renamed() {
+    let link = "    - file: {state: link, src: '{{ inventory_hostname }}-{{ site }}.conf', dest: '{{ playbook_dir }}/link-{{ site }}.conf'}\n  post_tasks:";
+    let site = ROLLING.replace("hosts: all", "hosts: a").replace("  post_tasks:", link);
+    let project = deployed(&site);
+    project.write("site.yaml", site.replace("serial: 1", "name: Renamed"));
+    project.run(0, "apply -y -i hosts -e site=new --prune");
+    assert_eq!(project.lines("log"), ["a-new.conf link-new.conf"]);
+}
+
+#[test]
+fn a_file_stays_while_a_kept_file_refers_to_it() {
+    let project = Project::with_tasks(
+        " [{copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, loop: '{{ files.split(\",\") }}'}]",
+    );
+    project.run(0, "apply -y -e files=site,key,other");
+    project.write("site", format!("key {};", project.path("key").display()));
+    project.run(0, "apply -y -e files=new --prune");
+    assert_eq!(["key", "other"].map(|name| project.path(name).exists()), [true, false]);
+}
+
+#[test]
+fn a_skipped_item_of_an_include_protects_only_itself() {
+    let project = Project::with_tasks(" [{include_tasks: user.yaml, loop: '{{ team | list }}'}]");
+    project.write(
+        "user.yaml",
+        "- {copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, when: item not in guests}",
+    );
+    for (team, guests) in [("abc", "c"), ("ac", "c"), ("ac", "ac")] {
+        project.run(0, &format!("apply -y --prune -e team={team} -e guests={guests}"));
+    }
+    assert_eq!(["a", "b"].map(|name| project.path(name).exists()), [true, false]);
+}

@@ -439,7 +439,7 @@ impl TaskContext<'_> {
 
     /// Returns the outcome for a false condition. The task's resources are not pruned.
     pub(crate) fn skipped_by_condition(&self, condition: Option<String>) -> TaskOutcome {
-        self.record_unevaluated();
+        self.record_false_condition();
         TaskOutcome::skipped(condition)
     }
 

@@ -29,6 +29,7 @@ mod policy;
 mod port_claims;
 mod prune;
 pub(crate) mod queries;
+mod references;
 pub mod released;
 mod removal;
 mod removal_check;

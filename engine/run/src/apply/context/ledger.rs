@@ -19,6 +19,31 @@ impl TaskContext<'_> {
         }
     }
 
+    /// Records a task whose condition is false. In a looped include, that says nothing about the
+    /// other items.
+    pub(crate) fn record_false_condition(&self) {
+        let locals = &self.inherited.locals;
+        let is_include = playbook::short_name(&self.task.action.module).starts_with("include");
+        if locals.is_empty()
+            || is_include
+            || self.task.looped.is_some()
+            || locals.values().any(Value::has_secret)
+        {
+            return self.record_unevaluated();
+        }
+        // The same items may be used in another play, or with other parameters.
+        let play = self.run.records.source.stage(self.host).map(|stage| Value::from(stage.play));
+        let parameters = self
+            .inherited
+            .params
+            .iter()
+            .flat_map(|vars| vars.iter())
+            .map(|(_, node)| node.raw_value());
+        self.record_skipped_item(&Value::list(
+            locals.values().cloned().chain(play).chain(parameters),
+        ));
+    }
+
     /// Records a loop item that was skipped while other items ran.
     pub(crate) fn record_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.task_info.handler {

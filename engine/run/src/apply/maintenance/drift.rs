@@ -1,7 +1,7 @@
 //! Drift detection: each host compares itself with the state recorded in its ledgers. This changes
 //! nothing and needs no playbook.
 
-use super::record::MachineRecord;
+use super::record::{MachineRecord, RecordPart};
 use super::work_left::{self, WorkKind, WorkLeft};
 use super::{recorded_task_info, report_result};
 use crate::apply::run::Run;
@@ -10,7 +10,7 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
 use host::ledger::{DriftReport, Query, TaskDrift};
-use host::unstable::DriftScope;
+use host::unstable::{DriftScope, Generation};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
 use protocol::change::{Action, Change, ResourcePattern};
@@ -179,22 +179,13 @@ impl Run {
             if !report.has_records && users.contains(&part.user) {
                 drift.unrecorded_users.push(part.user.clone());
             }
-            // Another operator has applied the project since, so that operator's part has its state.
-            let is_superseded = |project: &str| {
-                let own = part.summary.part.generations.iter().rfind(|run| run.project == project);
-                !users.contains(&part.user)
-                    && own.is_some_and(|own| {
-                        generations.iter().any(|run| {
-                            run.project == project
-                                && run.inventory == own.inventory
-                                && run.began > own.began
-                                && work_left::is_whole_success(run)
-                        })
-                    })
+            // Each operator has a copy of what a task manages below `~`.
+            let is_personal = |task: &TaskDrift| {
+                !record.has_used(Some(&task.project), &part.user)
+                    && task.changes.iter().any(|change| part.is_in_home(Path::new(&change.name)))
             };
             report.tasks.retain(|task| {
-                task.changes.iter().any(|change| part.is_in_home(Path::new(&change.name)))
-                    || !is_superseded(&task.project)
+                is_personal(task) || !is_superseded(&record, &generations, part, &task.project)
             });
             drift.reports.push(report);
         }
@@ -362,4 +353,45 @@ fn unchecked_delegated_tasks(
             reason: "delegated to another host".into(),
         })
         .collect()
+}
+
+/// Returns true if the whole project has been applied since without this part's user. Another part
+/// then has the current state.
+fn is_superseded(
+    record: &MachineRecord,
+    generations: &[&Generation],
+    part: &RecordPart,
+    project: &str,
+) -> bool {
+    let has_run = |part: &RecordPart, run: &Generation| {
+        part.summary.part.generations.iter().any(|own| own.id == run.id)
+    };
+    let runs = || generations.iter().filter(|run| run.project == project);
+    let Some(own) = runs().rfind(|run| has_run(part, run)) else { return false };
+    let is_later = |run: &Generation| {
+        let follows = |other: &RecordPart| {
+            other
+                .summary
+                .part
+                .generations
+                .iter()
+                .skip_while(|past| past.id != own.id)
+                .any(|past| past.id == run.id)
+        };
+        !has_run(part, run) && (run.began > own.began || record.parts.iter().any(follows))
+    };
+    runs()
+        .rfind(|run| run.inventory == own.inventory && work_left::is_whole_success(run))
+        .is_some_and(|run| {
+            // A run without changes is recorded only in the parts whose tasks differ.
+            let mut used = record
+                .parts
+                .iter()
+                .filter(|other| has_run(other, run))
+                .flat_map(|other| &other.summary.part.deployments);
+            is_later(run)
+                && run.has_changed
+                && !used
+                    .any(|used| used.owner.project == project && used.users.contains(&part.user))
+        })
 }

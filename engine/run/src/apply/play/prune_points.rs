@@ -52,7 +52,7 @@ pub(super) fn may_prune_before(run: &Run, batch: &Batch, step: &Step, host: &str
         return false;
     };
     run.pruning.with_host(host, |state| match point {
-        PrunePoint::UnitStart => !state.has_declared_all_units,
+        PrunePoint::UnitStart => !state.has_declared_everything,
         _ => !state.early_checks.contains(&step.id),
     })
 }

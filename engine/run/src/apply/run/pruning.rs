@@ -44,8 +44,8 @@ pub(crate) struct HostPruning {
     pub(crate) operator_homes: BTreeSet<String>,
     /// The IDs of the checks in the current play that are known to come too early.
     pub(crate) early_checks: HashSet<u32>,
-    /// True once the run has declared every unit that the project has created.
-    pub(crate) has_declared_all_units: bool,
+    /// True once the run has declared every resource that the project has created.
+    pub(crate) has_declared_everything: bool,
 }
 
 impl Pruning {

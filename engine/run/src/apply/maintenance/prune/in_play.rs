@@ -18,6 +18,7 @@ use host::unstable::Stage;
 use indexmap::IndexMap;
 use language::locks::lock;
 use protocol::model::kind::Kind;
+use protocol::model::resource::FilePartKind;
 use std::sync::Arc;
 
 /// A host's position in the run, and what lies ahead of it.
@@ -35,6 +36,8 @@ struct Outlook {
     /// True if no task of any play can.
     is_all_declared: bool,
     has_waves: bool,
+    /// True if a command in the rest of this play may still need the old files.
+    may_migrate: bool,
 }
 
 /// Returns true if a step may declare a resource on its own host.
@@ -45,6 +48,18 @@ fn may_declare(step: &Arc<Step>) -> bool {
         || !crate::apply::module::rules::needs_plan(module)
         || step.context.innermost_keyword("delegate_to").is_some();
     step.is_include() || step.task().is_some() && !declares_nothing
+}
+
+/// Like `may_declare`, but false for a task that only starts or stops a service.
+fn may_write(step: &Arc<Step>) -> bool {
+    may_declare(step) && !playbook::controller_actions::traits(step.module()).controls_systemd_units
+}
+
+/// Returns true for a command that may still need the old files.
+fn may_migrate(batch: &Batch, step: &Step) -> bool {
+    playbook::controller_actions::traits(step.module()).runs_command
+        && prune_points::before(batch, step).is_none()
+        && step.context.innermost_keyword("delegate_to").is_none()
 }
 
 impl Outlook {
@@ -79,6 +94,7 @@ impl Outlook {
                 && !in_play.iter().chain(&later).any(|step| step.is_include()),
             is_play_declared,
             is_all_declared: is_play_declared && !has_other_plays && !later.iter().any(may_declare),
+            may_migrate: in_play.iter().any(|step| may_migrate(batch, step)),
             has_waves: batch.instance.batch.len() < batch.instance.all_hosts.len(),
             in_play,
             later,
@@ -97,12 +113,8 @@ impl Outlook {
                 let traits = |step: &Arc<Step>| playbook::controller_actions::traits(step.module());
                 let is_health_check =
                     self.in_play.first().is_some_and(|step| traits(step).is_health_check);
-                let may_migrate = |step: &Arc<Step>| {
-                    traits(step).runs_command
-                        && prune_points::before(batch, step).is_none()
-                        && step.context.innermost_keyword("delegate_to").is_none()
-                };
-                !in_stage.any(|step| may_declare(step) || !is_health_check && may_migrate(step))
+                !in_stage
+                    .any(|step| may_write(step) || !is_health_check && may_migrate(batch, step))
             }
             PrunePoint::UnitStart => !in_stage.any(|step| step.is_include()),
             PrunePoint::Handlers => self.has_waves || has_tasks_left || has_notifications,
@@ -114,7 +126,7 @@ impl Outlook {
     fn steps_before_last_declaration(&self) -> impl Iterator<Item = u32> {
         let stages = self.in_play.split(|step| matches!(step.kind, StepKind::Flush(_)));
         stages
-            .flat_map(|steps| &steps[..steps.iter().rposition(may_declare).unwrap_or(0)])
+            .flat_map(|steps| &steps[..steps.iter().rposition(may_write).unwrap_or(0)])
             .map(|step| step.id)
     }
 
@@ -134,9 +146,9 @@ impl Outlook {
         report.skipped = tasks.0;
     }
 
-    /// Returns true if an orphan is to be removed now. `is_notified` is true if one of its handlers
-    /// is about to run.
-    fn is_due(&self, orphan: &Orphan, is_notified: bool) -> bool {
+    /// Returns true if an orphan is to be removed now. `is_notified` is true if one of its handlers,
+    /// or of its target if it is a link, may be about to run.
+    fn is_due(&self, run: &Run, orphan: &Orphan, is_notified: bool) -> bool {
         // Without its file, the unit could not be stopped later.
         if orphan.is_unit_declared() {
             return false;
@@ -145,14 +157,24 @@ impl Outlook {
             stage.play == self.stage.play
                 && (stage.flushes <= self.stage.flushes || self.is_play_declared)
         });
-        if self.point == PrunePoint::UnitStart {
-            return has_passed && orphan.is_unit();
-        }
-        let is_file = orphan.id().part.is_some()
-            || matches!(Kind::of(orphan.kind()), Kind::File | Kind::Link);
+        let kind = Kind::of(orphan.kind());
+        // A key may have moved to a later task, and the run may need it until then.
+        let is_entry =
+            orphan.id().part.as_ref().is_some_and(|part| part.kind != Some(FilePartKind::SshKey));
+        let is_file = is_entry || matches!(kind, Kind::File | Kind::Link);
+        // A link holds no data, and must not outlive its target.
         let is_urgent = orphan.is_unit()
-            || is_file && !orphan.is_companion && (self.has_waves || !orphan.handlers.is_empty());
-        self.is_all_declared || is_urgent && (has_passed || self.is_known && is_notified)
+            || is_file
+                && !orphan.is_companion
+                && (self.has_waves
+                    || !orphan.handlers.is_empty()
+                    || kind == Kind::Link
+                    || self.point != PrunePoint::EndOfBatch && self.is_known && !self.may_migrate);
+        // The position of a task is unknown if its play was renamed.
+        let has_lost_play =
+            orphan.stage().is_some_and(|stage| !run.records.source.has_play_of(stage));
+        let is_in_the_way = is_notified && (self.is_known || has_lost_play);
+        self.is_all_declared || is_urgent && (has_passed || is_in_the_way)
     }
 }
 
@@ -214,18 +236,31 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
     else {
         return;
     };
-    let has_units = ledgers.iter().flat_map(|ledger| &ledger.orphans).any(Orphan::is_unit);
-    run.pruning.with_host(host, |state| state.has_declared_all_units = !has_units);
+    let has_any = ledgers.iter().flat_map(|ledger| &ledger.orphans).any(|orphan| orphan.is_created);
+    run.pruning.with_host(host, |state| state.has_declared_everything = !has_any);
     if outlook.is_play_declared {
         run.pruning.with_host(host, |state| state.finished_play = Some(outlook.stage.play.clone()));
     }
     let is_notified = |orphan: &Orphan| {
         orphan.handlers.iter().any(|(_, name)| run.progress.is_pending(host, name))
     };
+    let notified = ledgers
+        .iter()
+        .flat_map(|ledger| &ledger.orphans)
+        .filter(|orphan| orphan.retention.is_none() && is_notified(orphan));
+    let mut notified_stages: Vec<Option<Stage>> =
+        notified.map(|orphan| orphan.stage().cloned()).collect();
+    notified_stages.dedup();
     for ledger in &mut ledgers {
         ledger.orphans.retain(|orphan| {
             orphan.retention.as_ref().is_none_or(|kept| kept.reason.is_empty())
-                && outlook.is_due(orphan, is_notified(orphan))
+                && outlook.is_due(
+                    run,
+                    orphan,
+                    is_notified(orphan)
+                        || Kind::of(orphan.kind()) == Kind::Link
+                            && notified_stages.contains(&orphan.stage().cloned()),
+                )
         });
     }
     let count: usize = ledgers.iter().map(|ledger| ledger.orphans.len()).sum();

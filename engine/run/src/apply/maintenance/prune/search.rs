@@ -46,6 +46,8 @@ impl Run {
                 && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
             let warning = if has_unknown_tasks {
                 "some tasks are known only after apply, so the plan cannot show what is no longer declared"
+            } else if self.pruning.with_host(host, |state| state.removal_count > 0) {
+                "nothing more is pruned, because the run did not complete every task"
             } else {
                 "nothing is pruned, because the run did not complete every task"
             };

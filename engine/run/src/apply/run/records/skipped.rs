@@ -40,7 +40,10 @@ impl DeclaredTasks {
     }
 
     pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskInfo, item: &str) {
-        self.0.add_item(describe_skipped_task(task, &name.name, &name.place), item);
+        // In a looped include, each item may give the task another name.
+        let template = task.name.as_ref().and_then(Node::as_str).filter(|text| text.contains("{{"));
+        let pattern = template.map_or_else(|| name.name.clone(), template_to_wildcard);
+        self.0.add_item(describe_skipped_task(task, &pattern, &name.place), item);
     }
 
     /// Records that the task at `location` (`file:line`) has started.

@@ -101,6 +101,10 @@ impl RunSource {
         self.play_sources().iter().map(|source| &source.play)
     }
 
+    pub(crate) fn has_play_of(&self, stage: &Stage) -> bool {
+        self.play_sources().iter().any(|play| play.key == stage.play)
+    }
+
     pub(crate) fn begin_play(&self, play_index: usize) {
         *lock(&self.position) = Position { play_index, ..Position::default() };
     }
