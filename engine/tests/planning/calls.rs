@@ -427,3 +427,16 @@ fn nothing_is_stored_about_the_parts_of_hidden_content() {
         assert_eq!(read(&project, "plan.json").contains("\"outline\""), is_stored, "{task}");
     }
 }
+
+#[test]
+fn changes_that_precede_an_unknown_one_in_their_task_are_listed() {
+    let project = Project::with_tasks(
+        "\n    - command: touch target/second\n    - copy: {src: source/, dest: target}",
+    );
+    for name in ["source/first", "source/second", "target/other"] {
+        project.write(name, "text");
+    }
+    let plan = project.run(0, "plan --strict --out plan.json");
+    assert_eq!(plan.matches("target/first").count(), 1, "{plan}");
+    project.run(0, "apply plan.json");
+}

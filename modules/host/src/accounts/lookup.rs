@@ -260,8 +260,8 @@ impl<'a> AccountResolver<'a> {
         kind: AccountKind,
         key: &str,
     ) -> Result<Option<Account>, ModuleError> {
-        let services =
-            self.host.files().read_if_exists(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
+        // `getent` reads this file as it is now, whatever a plan does to it.
+        let services = std::fs::read("/etc/nsswitch.conf").unwrap_or_default();
         if key.starts_with('-')
             || !has_plugin_sources(&String::from_utf8_lossy(&services), kind.database())
         {

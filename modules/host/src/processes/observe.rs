@@ -153,8 +153,7 @@ impl Host {
         let mut process = crate::command::process_for(command, &self.programs.command_context())
             .or(Err(Hindrance::NotStarted))?;
         let defaults = Options::default();
-        let is_unused = self.unseen && !self.task.observation.is_declared_read_only;
-        let limit = if is_unused { UNUSED_RESULT_TIMEOUT } else { defaults.timeout };
+        let limit = if self.unseen { UNUSED_RESULT_TIMEOUT } else { defaults.timeout };
         let timeout = self.time_left().map_or(limit, |left| left.min(limit));
         let options = Options { stdin: command.stdin.clone(), clock_offset, timeout, ..defaults };
         if !has_scratch {

@@ -8,6 +8,7 @@ use crate::overlay::{AssumedAttributes, Node, NodeKind};
 use protocol::change::{Action, Change, DIRECTORY_CONTENTS_FIELD};
 use protocol::outcome::ModuleError;
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use std::collections::HashMap;
 use std::path::Path;
 
 impl Host {
@@ -123,15 +124,19 @@ impl Host {
     }
 
     /// In a plan, runs `work` with an assumption about paths that earlier tasks may create, instead
-    /// of failing as unknown. `assumption` selects whether they are assumed to exist. Discards
-    /// previously recorded changes, and rolls the overlay back if `work` fails.
+    /// of failing as unknown. `assumption` selects whether they are assumed to exist. If `work`
+    /// fails, rolls the overlay back and discards all recorded changes.
     pub fn with_assumption<T>(
         &mut self,
         assumption: Assumption,
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
     ) -> Result<T, ModuleError> {
         let before = self.overlay.clone();
-        self.discard_changes();
+        // `work` records again only those earlier changes that have not reached the overlay.
+        if before.is_pristine() {
+            self.discard_changes();
+        }
+        let earlier_changes = std::mem::take(&mut self.changes.pending);
         self.assumptions = Some(AssumptionLog::new(assumption));
         let result = work(self);
         let assumptions = self.assumptions.take();
@@ -146,6 +151,7 @@ impl Host {
                     self.mark_partial_fields(&mut changes, &creator);
                     self.changes.pending = changes;
                 }
+                self.keep_unrepeated(earlier_changes);
             }
             Err(_) => {
                 self.overlay = before;
@@ -153,6 +159,26 @@ impl Host {
             }
         }
         result
+    }
+
+    /// Puts back the changes of an abandoned attempt that the next one has not recorded again. They
+    /// are in the overlay, so it took them for the state of the host.
+    fn keep_unrepeated(&mut self, mut earlier: Vec<Change>) {
+        let mut by_name: HashMap<&str, Vec<&Change>> = HashMap::new();
+        for change in &self.changes.pending {
+            by_name.entry(&change.name).or_default().push(change);
+        }
+        earlier.retain(|old| {
+            let repeats = |new: &&Change| {
+                let has_field = |name: &str| new.fields.iter().any(|field| field.name == name);
+                (new.action, &new.kind) == (old.action, &old.kind)
+                    && (old.fields.is_empty()
+                        || old.fields.iter().any(|field| has_field(&field.name)))
+            };
+            !by_name.get(old.name.as_str()).is_some_and(|changes| changes.iter().any(repeats))
+        });
+        earlier.append(&mut self.changes.pending);
+        self.changes.pending = earlier;
     }
 
     /// Returns true if the module runs under `with_assumption`, and so makes assumptions about what
