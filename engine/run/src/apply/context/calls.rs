@@ -11,7 +11,7 @@ use plan::calls::{Call, CallLog, Grant};
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::{Action, Change};
-use protocol::model::format1::read_name_pattern;
+use protocol::model::format1::{is_unknown, minimum_version, read_name_pattern};
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::cell::RefCell;
@@ -160,9 +160,8 @@ impl TaskContext<'_> {
         };
         let disturbs = (has_unlisted_effects(outcome) || !outcome.unreported.is_empty())
             && !self.is_observed(outcome);
-        // One item may affect the next, and new package lists affect the task that fetches them.
-        let updates_lists = |change: &Change| Kind::of(&change.kind) == Kind::PackageLists;
-        if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(updates_lists)) {
+        // One item may affect the next, and a newer version may need other upgrades.
+        if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(has_open_version)) {
             mark_disturbed();
         }
         let are_changes_vague =
@@ -188,6 +187,15 @@ impl TaskContext<'_> {
             mark_disturbed();
         }
     }
+}
+
+/// Returns true for a package whose exact version is known only after apply.
+fn has_open_version(change: &Change) -> bool {
+    Kind::of(&change.kind) == Kind::Package
+        && change.fields.iter().any(|field| {
+            is_unknown(&field.after)
+                || minimum_version(Kind::Package, &field.name, &field.after).is_some()
+        })
 }
 
 /// Returns true if the plan stores the name of a change in a form that other names match too.
