@@ -67,6 +67,10 @@ pub struct Annotations {
 pub struct UndoSummary {
     /// The IDs of the runs, oldest first.
     pub runs: Vec<String>,
+    /// True if a host keeps those of the runs that had succeeded on it before its last change.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_successes: bool,
     /// `--remove-packages`.
     pub removes_packages: bool,
     /// Descriptions of what is not undone. Each starts with its hosts.

@@ -203,8 +203,7 @@ pub(super) fn restore_scope(
     session: &mut Session,
     summary: &UndoSummary,
 ) -> Result<Arc<Scope>, Vec<Diagnostic>> {
-    let target = UndoTarget::Runs(summary.runs.clone());
-    let scope = Arc::new(Scope::new(selected_hosts(session)?, target, summary.removes_packages));
+    let scope = Arc::new(Scope::from_summary(selected_hosts(session)?, summary));
     session.set_undo(scope.clone());
     Ok(scope)
 }
@@ -285,11 +284,7 @@ impl UndoOnFailure {
             UndoOnFailure::Failed => *exit == Some(HostExit::Failed),
             UndoOnFailure::All => has_failed,
         });
-        let delegates =
-            if self == UndoOnFailure::All && has_failed { run.delegates() } else { Vec::new() };
-        let hosts: indexmap::IndexSet<String> =
-            hosts.into_iter().map(|(host, ..)| host).chain(delegates).collect();
-        let hosts = Vec::from_iter(hosts);
+        let hosts = run.with_delegates(hosts.into_iter().map(|(host, ..)| host).collect());
         if hosts.is_empty() {
             return;
         }
@@ -297,7 +292,7 @@ impl UndoOnFailure {
         let mut session = session.clone();
         session.limit_to(&hosts);
         let target = UndoTarget::Runs(vec![run.undo_id().to_owned()]);
-        let scope = Arc::new(Scope::new(hosts, target, false).unattended());
+        let scope = Arc::new(Scope::new(hosts, target, false).unattended_after(run));
         session.set_undo(scope.clone());
         let outcome = saved::random_key().and_then(|key| {
             session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(key)));

@@ -17,7 +17,7 @@ pub use crate::records::ledger::storage::task_owners;
 pub use crate::records::ledger::summary::{DeploymentSummary, PartSummary};
 pub use crate::records::ledger::tracker::tracked_task;
 pub use crate::records::ledger::undo::capture::{
-    begin_undo_recording, end_undo_recording, record_notifications,
+    begin_undo_recording, end_undo_recording, record_task_context,
 };
 pub use crate::records::ledger::undo::holds::{Assessment, Holds};
 pub use crate::records::ledger::undo::messages::{StepContext, encode_undo_recording};

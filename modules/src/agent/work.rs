@@ -15,7 +15,7 @@ use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, S
 use host::state::{ledger_file, leftovers, store};
 use host::unstable::{
     TextSource, begin_undo_recording, end_undo_recording, handle_ledger_request,
-    record_notifications, tracked_task,
+    record_task_context, tracked_task,
 };
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::{InterruptedStepState, Response, Status};
@@ -111,7 +111,7 @@ pub(super) fn handle_request(
     let traits = registry::traits(&request.module);
     if let Some(recording) = request.undo_recording.take() {
         begin_undo_recording(host, recording, &records.secrets, traits);
-        record_notifications(host, &request);
+        record_task_context(host, &request);
     }
     let text_source = if request.is_for_ledger() {
         TextSource::Records

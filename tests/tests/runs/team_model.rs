@@ -200,7 +200,9 @@ impl Team {
 
     fn destroy(&mut self) {
         self.run("destroy site.yaml", 0);
-        assert_eq!(self.files(self.stage), BTreeSet::new());
+        // A destroy states that it leaves the changes of delegated tasks.
+        let files = self.files(self.stage);
+        assert!(files.iter().all(|line| line.starts_with("backend:")), "{files:?}");
     }
 
     fn play_round(&mut self, event: Event, undoes: bool) {

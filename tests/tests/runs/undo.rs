@@ -148,3 +148,27 @@ fn accounts_stay_consistent_with_their_files_and_packages() {
         assert_eq!(fixture.sh("getent group timers unused | cut -d: -f1"), "timers");
     }
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_records_of_other_users_count() {
+    let fixture = HostFixture::new(&[]);
+    let write = |name: &str, user: &str| {
+        format!(
+            "{{copy: {{dest: /var/tmp/{name}, content: x}}, become: true, become_user: {user}}}"
+        )
+    };
+    run(&fixture, 0, "apply", &write("shared", "root"));
+    run(&fixture, 0, "apply --project other", &write("shared", "carol"));
+    assert!(run(&fixture, 2, "undo", "").contains("the project other declares it too"));
+
+    // This user has no home directory for undo data.
+    let tasks = format!("{}, {}, {{fail: }}", write("first", "root"), write("second", "www-data"));
+    run(&fixture, 3, "apply --project web --undo-on-failure", &tasks);
+    assert_eq!(fixture.sh("cd /var/tmp; cat shared first second"), "xxx");
+
+    let tasks = format!("{{user: {{name: joe}}}}, {}", write("notes", "joe"));
+    run(&fixture, 0, "apply --project staff", &tasks);
+    run(&fixture, 0, "apply --project staff --prune --prune-max 99", "{ping: }");
+    assert!(run(&fixture, 2, "undo --project staff", "").contains("any changes made as joe"));
+}

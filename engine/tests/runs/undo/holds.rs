@@ -86,3 +86,20 @@ fn what_another_project_declares_stays() {
     assert_eq!(conf_contents(&project), ["by hand!", "by hand"]);
     assert!(project.path("a/shared").exists() && !project.path("b/shared").exists());
 }
+
+#[test]
+fn an_edited_file_keeps_the_new_paths_that_it_names() {
+    let project = project();
+    let tasks = [
+        &conf_task("include extra.conf; log {{ root }}/logs/access;"),
+        "{copy: {dest: '{{ root }}/{{ item }}.conf', content: x}, loop: [extra, unused]}",
+        "{file: {path: '{{ root }}/logs', state: directory}}",
+    ];
+    write_playbook(&project, "", &tasks);
+    project.run(0, APPLY);
+    project.write("a/conf", project.lines("a/conf").concat() + " # edited");
+    project.run(2, UNDO);
+    let exists = ["a/extra.conf", "a/logs", "a/unused.conf", "b/logs"]
+        .map(|name| project.path(name).exists());
+    assert_eq!(exists, [true, true, false, false]);
+}

@@ -81,3 +81,46 @@ fn a_later_run_of_an_imported_playbook_is_not_skipped() {
     project.run(0, &format!("{UNDO} all.yaml"));
     assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
 }
+
+#[test]
+fn each_host_returns_to_its_own_last_success() {
+    let project = project();
+    for content in ["one", "two", "three"] {
+        write_playbook(
+            &project,
+            "",
+            &[&conf_task(content), "{fail: , when: inventory_hostname == 'b'}"],
+        );
+        project.run(3, APPLY);
+    }
+    project.run(0, "undo -i hosts --out undo.json");
+    project.run(0, "apply undo.json");
+    assert_eq!(conf_contents(&project), ["two", "by hand"]);
+}
+
+#[test]
+fn a_success_with_tags_does_not_end_a_series_of_failures() {
+    let project = project();
+    write_playbook(&project, "", &[&conf_task("bad"), "{fail: }", "{ping: , tags: other}"]);
+    project.run(3, APPLY);
+    project.run(0, &format!("{APPLY} --tags other"));
+    assert!(project.run(3, &format!("{APPLY} --undo-on-failure")).contains("Earlier failed runs"));
+    project.run(0, UNDO);
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+}
+
+#[test]
+fn delegated_changes_are_undone_with_the_host_that_failed() {
+    let project = project();
+    let drain =
+        "{copy: {dest: '{{ playbook_dir }}/b/conf', content: '{{ now() }}'}, delegate_to: b}";
+    write_playbook(&project, "", &[&conf_task("new"), drain, "{fail: }"]);
+    project.run(3, &format!("{APPLY} --limit a --undo-on-failure"));
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+    for _ in 0..2 {
+        project.run(3, &format!("{APPLY} --limit a"));
+    }
+    assert!(project.run(2, &format!("{UNDO} --limit a")).contains("tasks delegated to b"));
+    project.run(0, UNDO);
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+}

@@ -90,3 +90,21 @@ fn copies_and_output_of_a_secret_file_are_not_stored() {
         assert_eq!(project.lines("a/log"), ["once"]);
     }
 }
+
+#[test]
+fn a_backup_is_encrypted_once_a_later_task_reveals_its_secret() {
+    let project = project();
+    project.write("password", "example");
+    project.write("a/conf", "token=old-token\n");
+    project.write("secrets", "token: old-token");
+    project.run(0, "vault encrypt secrets --vault-id password");
+    let tasks = [
+        "{lineinfile: {path: '{{ root }}/conf', line: public}}",
+        "{lineinfile: {path: '{{ root }}/conf', line: 'token={{ token }}'}}",
+    ];
+    write_playbook(&project, "vars_files: [secrets]", &tasks);
+    project.run(0, &format!("{APPLY} --vault-id password"));
+    let output = project.run(0, &format!("{UNDO} --vault-id password"));
+    assert_eq!(conf_contents(&project), ["token=old-token", "by hand"]);
+    assert!(!output.contains("old-token") && !state_contains(&project, "old-token"), "{output}");
+}

@@ -16,12 +16,14 @@ use futures::future::{BoxFuture, join_all};
 use histories::HostHistory;
 use host::ledger::Query;
 use host::ledger::undo::{StepAnswer, StepRequest, UndoStep};
-use host::unstable::{Holds, StepContext};
+use host::unstable::{Assessment, Holds, StepContext};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::{lock, read};
 use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
+use protocol::change::Action;
 use protocol::ledger::TaskOwner;
+use protocol::model::kind::Kind as ResourceKind;
 use protocol::protection::Protection;
 use protocol::wire::{Completion, Permission};
 use remote::unstable::run_request;
@@ -129,7 +131,11 @@ impl Run {
             timeline::require_no_later_sibling(&histories, &runs)?;
             *lock(&undo.notes) = timeline::explain_selection(&histories, &runs);
         }
-        histories.retain(|history| history.is_affected_by(&runs));
+        if undo.is_unattended {
+            lock(&undo.notes).extend(timeline::explain_earlier_attempts(&histories, &runs));
+        }
+        let host_runs = timeline::runs_by_host(&histories, &runs, undo.keeps_successes);
+        histories.retain(|history| history.is_affected_by(&host_runs[&history.host]));
         let affected: Vec<String> = histories.iter().map(|history| history.host.clone()).collect();
         self.require_plan_for(&affected)?;
         if let Some(plan) = self
@@ -155,18 +161,19 @@ impl Run {
         let mut host_undos = Vec::new();
         for history in &histories {
             self.progress.enter_play(&history.host);
+            let runs = &host_runs[&history.host];
             host_undos.push(HostUndo {
                 run: self,
                 undo,
                 history,
-                run_ids: &runs,
+                run_ids: runs,
                 protection: self.protection(&history.host, None)?,
                 context: StepContext::new(
-                    history.keys(self, &runs),
+                    history.keys(self, runs),
                     undo.removes_packages,
                     self.options.undo_limits,
                 ),
-                logins: history.logins_with_changes(&runs),
+                logins: history.logins_with_changes(runs),
                 not_undone: IndexMap::new(),
                 new_users: Vec::new(),
                 has_changed: false,
@@ -203,30 +210,49 @@ fn require_unchanged_history(
 impl<'a> HostUndo<'a> {
     /// Decides which resources the steps must leave alone. Returns false if no step may run.
     async fn assess(&mut self) -> bool {
-        let mut assessments = Vec::new();
-        for (_, login) in &self.logins {
-            match self.run.query_ledger::<StepAnswer>(login, &self.query(UndoStep::Assess)).await {
-                Ok(answer) => assessments.push(answer.assessment),
-                Err(error) => {
-                    self.run.report_unread_ledger(&self.history.host, &error);
-                    let reason = "its undo data could not be checked".to_owned();
-                    self.not_undone.entry(reason).or_default().insert("everything".to_owned());
-                    return false;
-                }
+        let assessments = match self.collect_assessments().await {
+            Ok(assessments) => assessments,
+            Err(error) => {
+                self.run.report_unread_ledger(&self.history.host, &error);
+                let reason = "its undo data could not be checked".to_owned();
+                self.not_undone.entry(reason).or_default().insert("everything".to_owned());
+                return false;
             }
-        }
+        };
         let holds = Holds::decide(&assessments);
         self.context.hold(&holds);
         for (label, reason) in holds.reasons() {
             self.not_undone.entry(reason).or_default().insert(label);
         }
-        if self.undo.is_unattended && (holds.is_partial() || self.history.lacks_data(self.run_ids))
+        if self.undo.is_unattended
+            && (holds.is_partial()
+                || self.history.lacks_data(self.run_ids)
+                || self.undo.unrecorded_hosts.contains(&self.history.host))
         {
             let reason = "the result would be partial; to review it, run `engine undo`".to_owned();
             self.not_undone.entry(reason).or_default().insert("all other changes".to_owned());
             return false;
         }
         true
+    }
+
+    /// Asks each user with changes what the undo would do, and all users whether their records need
+    /// what it would remove.
+    async fn collect_assessments(&mut self) -> Result<Vec<Assessment>> {
+        let (run, mut assessments) = (self.run, Vec::new());
+        let query = self.query(UndoStep::Assess);
+        for (_, login) in &self.logins {
+            assessments.push(run.query_ledger::<StepAnswer>(login, &query).await?.assessment);
+        }
+        let logins = self.history.logins();
+        if logins.len() > 1 {
+            self.context.set_removals(&assessments);
+            let query = self.query(UndoStep::FindOwners);
+            for login in logins {
+                assessments.push(run.query_ledger::<StepAnswer>(login, &query).await?.assessment);
+            }
+        }
+        Ok(assessments)
     }
 
     fn query(&self, step: UndoStep) -> Query {
@@ -320,6 +346,16 @@ impl<'a> HostUndo<'a> {
         for change in result.changes.iter().filter(|change| access::may_grant_access(change)) {
             let text = format!("{} {}", change.kind, change.name);
             self.undo.access_warnings.add(&history.host, text);
+        }
+        for change in &result.changes {
+            if change.action == Action::Create
+                && ResourceKind::of(&change.kind) == ResourceKind::User
+                && history.missing_users.contains(&change.name)
+            {
+                let reason = "the account was removed; if its undo data remains, repeating the undo reverts them";
+                let label = format!("any changes made as {}", change.name);
+                self.not_undone.entry(reason.to_owned()).or_default().insert(label);
+            }
         }
         result.elapsed = started_at.elapsed();
         if let Some(sealer) = &run.options.fingerprinter {

@@ -30,6 +30,8 @@ pub(crate) struct RunRecords {
     /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
     keys: keys::KeyCache,
+    /// The hosts on which a change has left no undo data.
+    unrecorded_hosts: std::sync::Mutex<std::collections::HashSet<String>>,
     /// Announces on the message bus that the run is still active.
     pub(crate) heartbeat: tokio::sync::Mutex<Option<RunHeartbeat>>,
     /// The inputs of the run that this one has taken over.
@@ -51,6 +53,7 @@ impl RunRecords {
             started: RunStart::now(),
             journal: Journal::default(),
             keys: keys::KeyCache::default(),
+            unrecorded_hosts: Default::default(),
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),

@@ -21,6 +21,8 @@ pub(super) struct HostHistory {
     users: Vec<(Login, UndoHistory)>,
     /// The users whose records cannot be read.
     unread_users: Vec<String>,
+    /// The users that the project has run tasks as, and whose records were not found.
+    pub(super) missing_users: BTreeSet<String>,
     /// The host's runs of all projects, oldest first.
     generations: Vec<(Generation, Relation)>,
     /// The IDs of the runs that changed this machine under a name that no host has now, with that name.
@@ -84,8 +86,22 @@ impl Run {
             })
             .map(|run| (run.id.clone(), run.host.clone()))
             .collect();
+        let missing_users = record
+            .deployments(Some(&project))
+            .flat_map(|used| used.users.union(&used.other_users))
+            .filter(|user| record.parts.iter().all(|part| part.user != **user))
+            .cloned()
+            .collect();
         let (host, recorded_name) = (record.host, record.recorded_name);
-        Ok(HostHistory { host, recorded_name, users, unread_users, generations, stray_runs })
+        Ok(HostHistory {
+            host,
+            recorded_name,
+            users,
+            unread_users,
+            missing_users,
+            generations,
+            stray_runs,
+        })
     }
 }
 
@@ -158,6 +174,11 @@ impl HostHistory {
     /// Returns true if there is anything to revert or to report.
     pub(super) fn is_affected_by(&self, runs: &[String]) -> bool {
         !self.logins_with_changes(runs).is_empty() || !self.irreversible_changes(runs).is_empty()
+    }
+
+    /// Returns the logins of all users with records.
+    pub(super) fn logins(&self) -> Vec<&Login> {
+        self.users.iter().map(|(login, _)| login).collect()
     }
 
     pub(super) fn logins_with_changes(&self, runs: &[String]) -> Vec<(&str, &Login)> {

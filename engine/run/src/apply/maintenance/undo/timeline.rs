@@ -7,7 +7,7 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::undo::UndoTarget;
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 /// The merged records of all hosts about a run.
 #[derive(Default)]
@@ -19,11 +19,23 @@ struct MergedRun<'a> {
     is_significant: bool,
     /// True if an earlier release recorded it. That left no record of a success without changes.
     is_legacy: bool,
+    /// False if tags or targets selected only some tasks.
+    has_all_tasks: bool,
     hosts: BTreeSet<&'a str>,
     changed_hosts: BTreeSet<&'a str>,
     failed_hosts: BTreeSet<&'a str>,
+    /// The hosts to which the failed ones have delegated tasks.
+    failed_delegates: BTreeSet<&'a str>,
     /// The IDs of the runs that have resumed it.
     resumed_by: Vec<&'a str>,
+}
+
+impl MergedRun<'_> {
+    fn has_succeeded_on(&self, host: &str) -> bool {
+        self.hosts.contains(host)
+            && !self.failed_hosts.contains(host)
+            && !self.failed_delegates.contains(host)
+    }
 }
 
 /// Returns the runs by ID, oldest first.
@@ -40,7 +52,13 @@ fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, Merge
             let host = history.host.as_str();
             run.hosts.insert(host);
             run.changed_hosts.extend(stored.has_changes.then_some(host));
-            run.failed_hosts.extend(history.has_failed(&stored.id).then_some(host));
+            run.has_all_tasks |= stored.ends.iter().all(|end| !end.omits_tasks);
+            if history.has_failed(&stored.id) {
+                let delegates =
+                    stored.ends.iter().flat_map(|end| &end.delegates).map(String::as_str);
+                run.failed_delegates.extend(delegates);
+                run.failed_hosts.insert(host);
+            }
             run.resumed_by.extend(stored.ends.iter().map(|end| end.run.as_str()));
         }
         for recorded in history.ledger_only_runs() {
@@ -72,25 +90,72 @@ fn last_apply(runs: &IndexMap<&str, MergedRun<'_>>) -> Option<usize> {
 
 /// Returns the failed applies that led up to the apply at position `last`, newest first.
 fn earlier_attempts<'a>(runs: &IndexMap<&'a str, MergedRun<'a>>, last: usize) -> Vec<&'a str> {
-    let (mut hosts, mut changed_hosts) =
-        (runs[last].hosts.clone(), runs[last].changed_hosts.clone());
-    let mut attempts = Vec::new();
+    let (mut hosts, has_failed) = (runs[last].hosts.clone(), !runs[last].failed_hosts.is_empty());
+    let (mut attempts, mut follows_partial_success) = (Vec::new(), false);
     for (id, run) in runs.iter().take(last).rev() {
-        if run.hosts.is_disjoint(&hosts) && !run.hosts.is_empty() {
+        if run.hosts.is_empty() {
+            break;
+        }
+        if run.hosts.is_disjoint(&hosts) {
             continue;
         }
-        // A host that fails every time must not make the others lose all of their deployments.
-        let is_deployment = run.failed_hosts.is_disjoint(&run.changed_hosts)
-            && !run.changed_hosts.is_disjoint(&changed_hosts);
-        let may_be_resolved = run.is_legacy && runs[last].failed_hosts.is_empty();
-        if run.failed_hosts.is_disjoint(&hosts) || is_deployment || may_be_resolved {
+        if has_failed && !run.is_undo && !run.has_all_tasks && run.failed_hosts.is_empty() {
+            follows_partial_success = true;
+            continue;
+        }
+        let may_be_resolved =
+            run.is_legacy && !has_failed || follows_partial_success && !run.has_all_tasks;
+        if run.failed_hosts.is_disjoint(&hosts) || may_be_resolved {
             break;
         }
         attempts.push(*id);
         hosts.extend(&run.failed_hosts);
-        changed_hosts.extend(&run.changed_hosts);
     }
     attempts
+}
+
+/// Returns the number of `selected` runs up to the last one that was a deployment of its own: it
+/// succeeded on a host that a later one has changed again.
+fn count_superseded(runs: &IndexMap<&str, MergedRun<'_>>, selected: &[String]) -> usize {
+    let mut changed_later = BTreeSet::new();
+    let last = selected.iter().rposition(|id| {
+        let Some(run) = runs.get(id.as_str()).filter(|run| !run.is_undo) else { return false };
+        run.changed_hosts
+            .iter()
+            .any(|host| !changed_later.insert(*host) && run.has_succeeded_on(host))
+    });
+    last.map_or(0, |last| last + 1)
+}
+
+/// Returns the `selected` runs that each host reverts. With `keeps_successes`, a host that fails
+/// every time does not make the others lose all of their deployments.
+pub(super) fn runs_by_host(
+    histories: &[HostHistory],
+    selected: &[String],
+    keeps_successes: bool,
+) -> HashMap<String, Vec<String>> {
+    let runs = merge_histories(&histories.iter().collect::<Vec<_>>());
+    let superseded = if keeps_successes { count_superseded(&runs, selected) } else { 0 };
+    let runs_of = |history: &HostHistory| {
+        let last_success = selected[..superseded].iter().rposition(|id| {
+            runs.get(id.as_str()).is_some_and(|run| run.has_succeeded_on(&history.host))
+        });
+        (history.host.clone(), selected[last_success.map_or(0, |last| last + 1)..].to_vec())
+    };
+    histories.iter().map(runs_of).collect()
+}
+
+/// Names the failed runs with changes that precede the `selected` ones.
+pub(super) fn explain_earlier_attempts(
+    histories: &[HostHistory],
+    selected: &[String],
+) -> Option<String> {
+    let runs = merge_histories(&histories.iter().collect::<Vec<_>>());
+    let mut attempts = earlier_attempts(&runs, runs.get_index_of(selected.first()?.as_str())?);
+    attempts.retain(|id| !runs[id].changed_hosts.is_empty());
+    let ids = attempts.join(", ");
+    (!attempts.is_empty())
+        .then(|| format!("Earlier failed runs stay: {ids}. To revert them too, run `engine undo`."))
 }
 
 /// Fails if the last apply of these plays was made through another playbook.
@@ -115,6 +180,7 @@ pub(super) fn explain_selection(histories: &[HostHistory], selected: &[String]) 
     let Some(first) = selected.first().and_then(|id| runs.get_index_of(id.as_str())) else {
         return Vec::new();
     };
+    let superseded = selected[..count_superseded(&runs, selected)].join(", ");
     let selected: Vec<_> =
         selected.iter().filter_map(|id| runs.get_key_value(id.as_str())).collect();
     let failed = selected.iter().filter(|(_, run)| !run.is_undo && !run.failed_hosts.is_empty());
@@ -125,6 +191,9 @@ pub(super) fn explain_selection(histories: &[HostHistory], selected: &[String]) 
             "Failed or interrupted: {}. The undo returns to the state before that; to choose another, pass `--to RUN`.",
             failed.join(", ")
         ));
+    }
+    if !superseded.is_empty() {
+        notes.push(format!("Reverted only on the hosts on which they failed: {superseded}."));
     }
     let previous = runs.iter().take(first).rfind(|(_, run)| run.is_significant);
     if let Some((id, previous)) = previous.filter(|(_, run)| !run.is_undo)

@@ -8,7 +8,7 @@ use language::locks::lock;
 use plan::annotations::UndoSummary;
 use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 
 /// The runs that an undo reverts.
@@ -31,8 +31,12 @@ pub struct UndoScope {
     /// the same runs.
     pub(crate) target: Mutex<UndoTarget>,
     pub(crate) removes_packages: bool,
+    /// True if a host keeps the selected runs that had succeeded on it before its last change.
+    pub(crate) keeps_successes: bool,
     /// True if nobody reviews the plan. A host that cannot be restored in full is then left alone.
     pub(crate) is_unattended: bool,
+    /// For an unattended undo: the hosts on which a change has left no undo data.
+    pub(crate) unrecorded_hosts: HashSet<String>,
     /// The runs that each host had recorded when the undo was planned, with their numbers of ends.
     pub(crate) planned_histories: Mutex<HashMap<String, Vec<(String, usize)>>>,
     /// Why these runs were selected, and which were not.
@@ -46,9 +50,11 @@ impl UndoScope {
     pub fn new(hosts: Vec<String>, target: UndoTarget, removes_packages: bool) -> UndoScope {
         UndoScope {
             hosts,
+            keeps_successes: target == UndoTarget::LastApply,
             target: Mutex::new(target),
             removes_packages,
             is_unattended: false,
+            unrecorded_hosts: HashSet::new(),
             planned_histories: Mutex::default(),
             notes: Mutex::default(),
             not_undone: GroupedWarnings::default(),
@@ -56,11 +62,20 @@ impl UndoScope {
         }
     }
 
+    /// Creates the scope that repeats the undo of a saved plan.
+    #[doc(hidden)]
+    pub fn from_summary(hosts: Vec<String>, summary: &UndoSummary) -> UndoScope {
+        let scope =
+            UndoScope::new(hosts, UndoTarget::Runs(summary.runs.clone()), summary.removes_packages);
+        UndoScope { keeps_successes: summary.keeps_successes, ..scope }
+    }
+
     /// Makes the undo change nothing on a host that it cannot restore in full.
     #[doc(hidden)]
     #[must_use]
-    pub fn unattended(self) -> UndoScope {
-        UndoScope { is_unattended: true, ..self }
+    pub fn unattended_after(self, run: &Run) -> UndoScope {
+        let unrecorded_hosts = lock(&run.records.unrecorded_hosts).clone();
+        UndoScope { is_unattended: true, unrecorded_hosts, ..self }
     }
 
     /// Returns sentences that explain the selection of runs.
@@ -78,6 +93,7 @@ impl UndoScope {
         if let UndoTarget::Runs(runs) = &*lock(&self.target) {
             summary.runs.clone_from(runs);
         }
+        summary.keeps_successes = self.keeps_successes;
         summary.removes_packages = self.removes_packages;
         summary.unrestored = lines(&self.not_undone);
         summary.access_warnings = lines(&self.access_warnings);
@@ -97,10 +113,24 @@ impl Run {
         self.journal_run_id()
     }
 
-    /// Returns the inventory hosts to which this run has delegated tasks.
+    /// Adds to `hosts` the delegates on which this run has done nothing for any other host.
     #[doc(hidden)]
-    pub fn delegates(&self) -> Vec<String> {
-        self.records.ledger_usage.delegates().into_iter().collect()
+    pub fn with_delegates(&self, mut hosts: Vec<String>) -> Vec<String> {
+        let mut delegates = self.records.ledger_usage.delegates();
+        let selected: HashSet<&String> = hosts.iter().collect();
+        for (host, ..) in self.progress.counts() {
+            delegates.remove(&host);
+            if !selected.contains(&host)
+                && !delegates.is_empty()
+                && let Some(report) = self.run_report(&host)
+            {
+                delegates.retain(|delegate| !report.scope.delegates.contains(delegate));
+            }
+        }
+        if !hosts.is_empty() {
+            hosts.extend(delegates);
+        }
+        hosts
     }
 
     /// Returns how a host records this run's changes; `None` if it does not.
@@ -131,6 +161,7 @@ impl Run {
     /// Marks a task as irreversible if the host could not keep undo data for it.
     pub(crate) fn check_undo_data(&self, host: &str, task: &str, failure: Option<String>) {
         if let Some(reason) = failure {
+            lock(&self.records.unrecorded_hosts).insert(host.to_owned());
             self.record_irreversible(host, task, &format!("no undo data was kept: {reason}"));
         }
     }

@@ -113,12 +113,36 @@ pub fn begin_undo_recording(
     });
 }
 
-/// Adds what shows which files feed the same service. Call it after [`begin_undo_recording`].
-pub fn record_notifications(host: &mut Host, request: &Request) {
+/// Records which services a task's files feed, and which backups hold its secrets. Call it
+/// after [`begin_undo_recording`].
+pub fn record_task_context(host: &mut Host, request: &Request) {
     let Some(capture) = host.memory.agent.get_mut::<Capture>() else { return };
     let handlers = request.notified_handlers.iter();
     capture.handlers = handlers.map(|pending| capture.secrets.mask(&pending.handler)).collect();
     capture.is_task = request.record.is_some();
+    if request.has_secrets {
+        let secrets = capture.secrets.clone();
+        protect_earlier_backups(host, request, &secrets);
+    }
+}
+
+/// Protects the backups that earlier tasks have made of the files that a request names. Those tasks
+/// could not know that a file already held this request's secrets.
+fn protect_earlier_backups(host: &mut Host, request: &Request, secrets: &TaskSecrets) {
+    let Some(mut writer) = host.memory.agent.take::<UndoLogWriter>() else { return };
+    for argument in
+        ["path", "dest", "name"].iter().filter_map(|name| request.args.get(*name)?.as_str())
+    {
+        let Ok(path) = host.expand_home(argument).canonicalize() else { continue };
+        if let Err(why) =
+            writer.protect_if_secret(&Resource::of_path(&path), |text| secrets.mask(text) != text)
+        {
+            crate::state_files::store::queue_notice(format!(
+                "a backup with a secret was not encrypted: {why}"
+            ));
+        }
+    }
+    host.memory.agent.set(writer);
 }
 
 /// Records the state in which a request has left its resources, and adds to its result what could
@@ -449,7 +473,10 @@ impl Recorder<'_> {
                     && self.is_known_secret(&resource, &state));
         // An undo needs only the content that the resource had before the run.
         let is_first =
-            (hash.is_some() || state.is_none()) && self.writer.backed_up.insert(resource.clone());
+            (hash.is_some() || state.is_none()) && !self.writer.backed_up.contains_key(&resource);
+        if is_first {
+            self.writer.backed_up.insert(resource.clone(), hash.cloned());
+        }
         let recording = &self.writer.recording;
         let encrypts = is_secret || recording.has_team_key && !is_world_readable(&resource, &state);
         let unsaved_reason = match (hash.filter(|_| is_first), content) {

@@ -39,8 +39,8 @@ pub(super) struct Item {
     pub(super) lost: Option<LostContent>,
     /// The current content, if reverting discards it.
     pub(super) discarded: Option<DiscardedContent>,
-    /// For a link: its current target.
-    pub(super) target: Option<Resource>,
+    /// The current target of a link, or the new paths that a file's current text names.
+    pub(super) references: Vec<Resource>,
     /// For a link: the target to restore, if that existed before the runs.
     pub(super) previous_target: Option<Resource>,
     pub(super) is_previous_target_missing: bool,
@@ -144,10 +144,12 @@ impl<'a> Graph<'a> {
         // If two users have changed a resource, only the later one finds the state that it left.
         let as_left = select(|item| !item.is_changed_since && !item.is_reverted);
         let restored = select(|item| item.reverts_content);
-        let links: HashMap<PathBuf, &Resource> = items
-            .iter()
-            .filter_map(|pair| Some((pair.1.target.as_ref()?.id.path()?, &pair.0)))
-            .collect();
+        let mut referrers: HashMap<PathBuf, Vec<&Resource>> = HashMap::new();
+        for &(resource, item) in items {
+            for path in item.references.iter().filter_map(|reference| reference.id.path()) {
+                referrers.entry(path).or_default().push(resource);
+            }
+        }
         let (mut graph, losses) = (Graph::default(), Losses::new(items));
         for &(resource, item) in items.iter().filter(|pair| !pair.1.is_reverted) {
             if !(item.is_changed_since && as_left.contains(resource)) {
@@ -168,8 +170,8 @@ impl<'a> Graph<'a> {
                 graph.roots.push((resource, reason));
             }
             if let Some(path) = resource.id.path().filter(|_| item.is_removal) {
-                for link in path.ancestors().filter_map(|target| links.get(target)) {
-                    graph.hold_with(link, resource, "it is in use through the link");
+                for referrer in path.ancestors().filter_map(|path| referrers.get(path)).flatten() {
+                    graph.hold_with(referrer, resource, "it is used by");
                 }
             }
             graph.protect_last_copy(resource, item, &restored, &losses);

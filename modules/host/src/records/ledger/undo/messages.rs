@@ -158,6 +158,9 @@ pub struct RunEnd {
     pub irreversible: Vec<(String, String)>,
     /// The other tasks that ran commands, although they reported no change.
     pub unreported: Vec<String>,
+    /// True if it selected only some of the host's tasks.
+    #[doc(hidden)]
+    pub omits_tasks: bool,
     /// The hosts that it has delegated tasks to.
     #[doc(hidden)]
     pub delegates: BTreeSet<String>,
@@ -222,6 +225,9 @@ pub enum UndoStep {
     /// Precedes all other steps, and only finds out what they would do.
     #[doc(hidden)]
     Assess,
+    /// Follows `Assess`, and finds the removals that another owner objects to.
+    #[doc(hidden)]
+    FindOwners,
 }
 
 /// A request to plan or perform one step of an undo.
@@ -244,17 +250,33 @@ pub struct StepContext {
     /// The size of the contents that the undo itself may back up.
     pub(super) backup_bytes: u64,
     pub(super) held: HashSet<Resource>,
+    /// For `FindOwners`: what any user would remove.
+    pub(super) removals: Vec<Resource>,
 }
 
 impl StepContext {
     /// Creates a context in which nothing is held yet.
     pub fn new(keys: RecordKeys, removes_packages: bool, limits: UndoLimits) -> StepContext {
         let backup_bytes = if limits.runs == 0 { 0 } else { limits.bytes };
-        StepContext { keys, removes_packages, backup_bytes, held: HashSet::new() }
+        StepContext {
+            keys,
+            removes_packages,
+            backup_bytes,
+            held: HashSet::new(),
+            removals: Vec::new(),
+        }
+    }
+
+    /// Sets the resources that `FindOwners` checks.
+    pub fn set_removals(&mut self, assessments: &[Assessment]) {
+        let items = assessments.iter().flat_map(|assessment| &assessment.items);
+        let removals = items.filter(|(_, item)| item.is_removal && !item.is_reverted);
+        self.removals = removals.map(|(resource, _)| resource.clone()).collect();
     }
 
     /// Makes the following steps leave these resources alone.
     pub fn hold(&mut self, holds: &Holds) {
+        self.removals.clear();
         self.held = holds.held.iter().map(|(resource, _)| resource.clone()).collect();
     }
 }

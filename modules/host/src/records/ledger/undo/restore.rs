@@ -6,6 +6,7 @@ mod firewall;
 mod other_owners;
 mod packages;
 mod paths;
+mod references;
 mod services;
 mod settings;
 
@@ -93,6 +94,7 @@ impl<'a> PreparedUndoStep<'a> {
         let mut restorer = Restorer { host, history, request, answer, error: None };
         match &self.request.step {
             UndoStep::Assess => restorer.answer.assessment = restorer.assess()?,
+            UndoStep::FindOwners => restorer.answer.assessment = other_owners::objections(request)?,
             UndoStep::StopServices => {
                 restorer.record_rollback_time();
                 restorer.list_irreversible();
@@ -215,7 +217,7 @@ impl Restorer<'_> {
             history
                 .unsaved_reason
                 .as_deref()
-                .unwrap_or("its saved content is missing or damaged")
+                .unwrap_or("its saved content is missing or damaged, or was secret")
                 .into()
         })
     }

@@ -14,7 +14,7 @@ use crate::records::ledger::source::may_be_same_inventory;
 use crate::state_files::store;
 use formats::digest;
 use protocol::ledger::TaskOwner;
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
@@ -178,6 +178,7 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
         irreversible: report.irreversible.clone(),
         unreported: report.unreported.clone(),
         users: report.users.clone(),
+        omits_tasks: report.scope.omits_tasks,
         delegates: report.scope.delegates.clone(),
     };
     let log = fs::read(directory.join(LOG_FILE)).ok();
@@ -263,8 +264,8 @@ pub(super) struct UndoLogWriter {
     /// True if this run has written a secret into a crontab. The ledger records that only when the
     /// run ends.
     pub(super) has_secret_cron_entry: bool,
-    /// The resources whose content before the run has been recorded.
-    pub(super) backed_up: HashSet<Resource>,
+    /// The resources whose content before the run has been recorded, with its digest.
+    pub(super) backed_up: HashMap<Resource, Option<String>>,
     pub(super) secrets: KnownSecrets,
     directory: PathBuf,
     log: File,
@@ -301,7 +302,7 @@ impl UndoLogWriter {
         Ok(Some(UndoLogWriter {
             recording,
             has_secret_cron_entry,
-            backed_up: HashSet::new(),
+            backed_up: HashMap::new(),
             secrets: KnownSecrets::default(),
             directory,
             log,
@@ -338,6 +339,24 @@ impl UndoLogWriter {
         self.log.write_all(&line).map_err(|error| cannot_write(&self.directory, &error))?;
         self.run_bytes += line.len() as u64;
         Ok(())
+    }
+
+    /// Encrypts the saved content of a resource if it turns out to be secret, or deletes it for lack
+    /// of a key.
+    pub(super) fn protect_if_secret(
+        &mut self,
+        resource: &Resource,
+        is_secret: impl Fn(&str) -> bool,
+    ) -> Result<(), String> {
+        let Some(hash) = self.backed_up.get(resource).cloned().flatten() else { return Ok(()) };
+        let path = self.directory.join(&hash);
+        // The content is encrypted already, or was not kept.
+        let Ok(content) = fs::read(&path) else { return Ok(()) };
+        if !is_secret(&String::from_utf8_lossy(&content)) {
+            return Ok(());
+        }
+        fs::remove_file(&path).map_err(|error| cannot_write(&path, &error))?;
+        if self.recording.keys.0.is_empty() { Ok(()) } else { self.save(&hash, content, true) }
     }
 
     /// Keeps content under its digest.

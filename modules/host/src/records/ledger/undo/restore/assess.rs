@@ -1,5 +1,6 @@
 //! Finds out what reverting each resource would do, without changing anything.
 
+use super::references::NewPaths;
 use super::{Obstacle, Restorer};
 use crate::records::ledger::model::{Ledger, to_path};
 use crate::records::ledger::owners::OtherOwners;
@@ -20,7 +21,7 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 const CERTIFICATE_MARKER: &str = "-----BEGIN CERTIFICATE-----";
-const MAX_KEY_FILE_BYTES: u64 = 1 << 20;
+const MAX_TEXT_BYTES: u64 = 1 << 20;
 
 /// The state of assessing one user's changes.
 struct Assessor<'a, 'r> {
@@ -35,6 +36,7 @@ struct Assessor<'a, 'r> {
     /// The users to remove, by their home directories.
     new_homes: HashMap<PathBuf, &'a Resource>,
     mount_points: Vec<&'a str>,
+    new_paths: NewPaths<'a>,
     /// The size of the contents that the undo can still back up.
     backup_bytes: u64,
 }
@@ -56,6 +58,7 @@ impl Restorer<'_> {
             kept_packages: new_packages.filter(|_| !request.context.removes_packages).collect(),
             accounts: HashMap::new(),
             new_homes: HashMap::new(),
+            new_paths: NewPaths::of(history),
             mount_points: history
                 .resources
                 .keys()
@@ -151,6 +154,7 @@ impl<'a> Assessor<'a, '_> {
             return Ok(());
         }
         let Some(wanted) = &target.state else {
+            item.is_removal = true;
             let home = current.as_ref().and_then(|state| state.get("home"));
             self.new_homes.extend(home.map(|home| (to_path(home), resource)));
             self.other_owners.check_removal(resource)?;
@@ -202,8 +206,8 @@ impl<'a> Assessor<'a, '_> {
         if has_kind(&current, Kind::Directory) || original_of_backup(&path).is_some() {
             item.groups.clear();
         }
-        self.add_key_pair(&path, &current, item);
-        item.target = self.link_target(&path, &current);
+        self.examine_text(&path, &current, item);
+        item.references.extend(self.link_target(&path, &current));
         item.previous_target = self.link_target(&path, wanted).filter(|_| !changes.was_dangling);
         let previous_target = item.previous_target.as_ref().and_then(|target| target.id.path());
         item.is_previous_target_missing = previous_target.is_some_and(|target| !target.exists());
@@ -271,15 +275,17 @@ impl<'a> Assessor<'a, '_> {
         Ok(())
     }
 
-    /// Groups a certificate or private key with those of the same name or directory.
-    fn add_key_pair(&self, path: &Path, current: &State, item: &mut Item) {
-        let is_small = path.metadata().is_ok_and(|file| file.len() <= MAX_KEY_FILE_BYTES);
-        if item.is_removal || !has_kind(current, Kind::File) || !is_small {
+    /// Finds the new paths that a file names, and groups a certificate or private key with those of
+    /// the same name or directory.
+    fn examine_text(&self, path: &Path, current: &State, item: &mut Item) {
+        let is_small = path.metadata().is_ok_and(|file| file.len() <= MAX_TEXT_BYTES);
+        if !has_kind(current, Kind::File) || !is_small || original_of_backup(path).is_some() {
             return;
         }
-        let Ok(content) = std::fs::read(path) else { return };
-        if has_private_key(&content)
-            || String::from_utf8_lossy(&content).contains(CERTIFICATE_MARKER)
+        let Ok(text) = std::fs::read_to_string(path) else { return };
+        item.references = self.new_paths.named_in(&text, path);
+        if !item.is_removal
+            && (has_private_key(text.as_bytes()) || text.contains(CERTIFICATE_MARKER))
         {
             let names =
                 [path.file_stem(), path.parent().map(Path::as_os_str)].into_iter().flatten();
