@@ -86,9 +86,9 @@ fn a_file_stays_while_a_kept_file_refers_to_it() {
     let project = Project::with_tasks(
         " [{copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, loop: '{{ files.split(\",\") }}'}]",
     );
-    project.run(0, "apply -y -e files=site,key,other");
+    project.run(0, "apply -y -i localhost, -c local -e files=site,key,other");
     project.write("site", format!("key {};", project.path("key").display()));
-    project.run(0, "apply -y -e files=new --prune");
+    project.run(0, "apply -y -i localhost, -c local -e files=new --prune");
     assert_eq!(["key", "other"].map(|name| project.path(name).exists()), [true, false]);
 }
 
@@ -100,7 +100,10 @@ fn a_skipped_item_of_an_include_protects_only_itself() {
         "- {copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, when: item not in guests}",
     );
     for (team, guests) in [("abc", "c"), ("ac", "c"), ("ac", "ac")] {
-        project.run(0, &format!("apply -y --prune -e team={team} -e guests={guests}"));
+        project.run(
+            0,
+            &format!("apply -y -i localhost, -c local --prune -e team={team} -e guests={guests}"),
+        );
     }
     assert_eq!(["a", "b"].map(|name| project.path(name).exists()), [true, false]);
 }

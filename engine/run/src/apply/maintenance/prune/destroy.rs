@@ -230,6 +230,8 @@ impl Run {
                     "resources that `{}` applied to the host name `{}` are kept: only an apply can take them over",
                     name.project, name.host
                 );
+                // The resources that both names declare are kept too.
+                destroy.is_incomplete.fetch_or(ledger.managed_count > 0, Ordering::Relaxed);
                 destroy.leftovers.add(host, text);
             }
         }

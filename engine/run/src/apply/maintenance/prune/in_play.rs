@@ -16,7 +16,7 @@ use futures::future::BoxFuture;
 use host::ledger::{Orphan, RunReport};
 use host::unstable::Stage;
 use indexmap::IndexMap;
-use language::locks::lock;
+use language::locks::{lock, read};
 use protocol::model::kind::Kind;
 use protocol::model::resource::FilePartKind;
 use std::sync::Arc;
@@ -208,6 +208,7 @@ fn prune_in_play<'a>(
         }
         let finished_play = run.pruning.with_host(host, |state| state.finished_play.clone());
         if finished_play == run.records.source.stage(host).map(|stage| stage.play)
+            || !read(&run.fleet.inventory).hosts.contains_key(host)
             || run.progress.has_failed(host)
             || run.progress.exit_reason(host).is_some()
         {

@@ -338,6 +338,7 @@ impl Run {
             self.pruning.with_host(host, |state| std::mem::take(&mut state.due));
         report.recording = self.undo_recording(host);
         self.records.ledger_usage.add_irreversible(host, &mut report);
+        let has_changed = report.run.hosts.iter().any(|host_run| host_run.changed > 0);
         let query = Query::Finish(report);
         // A reboot or `reset_connection` may have ended agents. Their declarations are in the
         // journal.
@@ -347,9 +348,20 @@ impl Run {
         {
             self.remotes.restart_ended_agents(host).await;
         }
+        // If only other users have run tasks, the login user's part must point to them.
+        let agents = self.remotes.agent_targets(host);
+        if has_changed
+            && exit != Some(HostExit::Unreachable)
+            && !self.is_stopped()
+            && agents.iter().all(|(_, user)| user.as_ref().is_some_and(|user| user.user != "root"))
+            && let Some((connection, _)) = agents.first()
+            && let Err(error) = self.query_ledger::<()>(&(connection.clone(), None), &query).await
+        {
+            tracing::debug!(host, error = error.summary, "the login user does not record the run");
+        }
         // A run can fail before its first module. A remote host is not contacted only to record that.
         if exit == Some(HostExit::Failed)
-            && self.remotes.agent_targets(host).is_empty()
+            && agents.is_empty()
             && let Ok((connection, _)) = self.connection_and_user(host)
             && matches!(connection.kind, transport::ConnectionKind::Local)
             && let Err(error) = self.query_ledger::<()>(&(connection, None), &query).await
