@@ -99,6 +99,12 @@ pub(super) fn was_ever_tracked(root: &Path, path: &str) -> bool {
         .is_some_and(|output| !output.stdout.is_empty())
 }
 
+/// Returns true if git ignores this path, which need not exist.
+pub(super) fn is_ignored(root: &Path, path: &str) -> bool {
+    git(root, &["check-ignore", "--quiet", "--", path])
+        .is_some_and(|output| output.status.success())
+}
+
 /// Runs `git status` in a repository. Returns `None` if git fails.
 fn git_status(root: &Path) -> Option<Status> {
     let output = git(

@@ -1,6 +1,6 @@
 //! Recognises the run's inventory in records that have it under another path.
 
-use super::commit::was_ever_tracked;
+use super::commit::{is_ignored, was_ever_tracked};
 use super::queries::parse_answer;
 use super::source::HOST_LIST;
 use crate::apply::run::Run;
@@ -97,12 +97,14 @@ impl Run {
             // Whoever has used the inventory from this controller would still have it.
             let was_used_here =
                 runs().any(|run| run.inventory == *other && run.by == remote::user_at_machine());
+            // An ignored file may exist in another clone.
+            let is_private = || other.iter().any(|source| is_ignored(root, source));
             match evidence(root, current, other) {
                 _ if other.iter().all(|source| aliases.contains(source)) => {
                     former.push(other.clone())
                 }
                 Evidence::Strong => former.push(other.clone()),
-                Evidence::Weak if was_used_here && recorded.len() == 1 => {
+                Evidence::Weak if was_used_here && recorded.len() == 1 && !is_private() => {
                     former.push(other.clone())
                 }
                 Evidence::Weak => self.warn_about_other_inventory(other),
