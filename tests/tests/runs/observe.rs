@@ -89,7 +89,7 @@ const READ_ONLY: [&str; 49] = [
     "systemctl is-active missing || true",
     "systemctl show -p LoadState --value cron",
     "systemctl list-unit-files --type=service | grep -c cron",
-    "systemctl cat cron",
+    "apt-cache policy bash",
     "ip -4 -o address show dev lo",
     "ip route",
     "hostname -I",
