@@ -253,6 +253,14 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
         notified.map(|orphan| orphan.stage().cloned()).collect();
     notified_stages.dedup();
     for ledger in &mut ledgers {
+        // The reason to keep a package may rest on the others, so they are all judged at one time.
+        if ledger
+            .orphans
+            .iter()
+            .any(|orphan| orphan.is_package() && orphan.is_created && orphan.retention.is_some())
+        {
+            ledger.orphans.retain(|orphan| !orphan.is_package());
+        }
         ledger.orphans.retain(|orphan| {
             orphan.retention.as_ref().is_none_or(|kept| kept.reason.is_empty())
                 && outlook.is_due(
