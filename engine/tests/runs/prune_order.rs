@@ -107,3 +107,20 @@ fn a_skipped_item_of_an_include_protects_only_itself() {
     }
     assert_eq!(["a", "b"].map(|name| project.path(name).exists()), [true, false]);
 }
+
+#[test]
+fn a_skipped_task_file_does_not_protect_another_role() {
+    let write = "- copy: {dest: '{{ playbook_dir }}/{{ role_name }}.conf', content: x}";
+    let project = Project::new(&[
+        ("hosts", HOSTS),
+        ("roles/base/tasks/main.yaml", "- {include_tasks: extra.yaml, when: extra | bool}"),
+        ("roles/base/tasks/extra.yaml", write),
+        ("roles/guest/tasks/main.yaml", write),
+    ]);
+    for (roles, extra) in [("base, guest", true), ("base", false)] {
+        project
+            .write("site.yaml", format!("- {{hosts: a, gather_facts: false, roles: [{roles}]}}"));
+        project.run(0, &format!("apply -y -i hosts --prune -e extra={extra}"));
+    }
+    assert_eq!(["base.conf", "guest.conf"].map(|name| project.path(name).exists()), [true, false]);
+}

@@ -17,6 +17,9 @@ pub struct SkippedTasks {
     loops: BTreeMap<String, (SkippedTask, BTreeSet<String>)>,
     /// The files and roles that skipped includes name; an empty string if the name is a template.
     includes: BTreeSet<String>,
+    /// The paths of the skipped task files that include nothing themselves.
+    #[serde(default)]
+    leaf_files: BTreeSet<String>,
     /// The files of which at least one task has run.
     visited_files: BTreeSet<String>,
 }
@@ -103,6 +106,12 @@ impl SkippedTasks {
         self.includes.insert(target.unwrap_or_default().to_owned());
     }
 
+    /// Adds a task file that was not included, and that cannot lead to another role.
+    #[doc(hidden)]
+    pub fn add_leaf_file(&mut self, path: String) {
+        self.leaf_files.insert(path);
+    }
+
     /// Records that the task at `location` (`file:line`) has run.
     pub fn record_task_run(&mut self, location: &str) {
         if !self.visited_files.contains(file_of(location)) {
@@ -137,7 +146,16 @@ impl SkippedTasks {
         };
         let may_be_included = !self.includes.is_empty()
             && (!self.visited_files.contains(file) || self.includes.iter().any(matches_target));
-        may_be_included || self.tasks.iter().any(|task| task.may_match(recorded))
+        // The file may have been renamed within its role.
+        let may_be_leaf = |path: &String| {
+            let role = recorded.role.and_then(|role| role.rsplit(['.', '/']).next());
+            let is_same_role =
+                role.is_none_or(|role| path.split(['.', '/']).any(|name| name == role));
+            matches_target(path) || is_same_role && !self.visited_files.contains(file)
+        };
+        may_be_included
+            || self.leaf_files.iter().any(may_be_leaf)
+            || self.tasks.iter().any(|task| task.may_match(recorded))
     }
 
     /// Returns each loop that skipped items, with one digest of those items.

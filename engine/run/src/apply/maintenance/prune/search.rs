@@ -163,6 +163,8 @@ impl Run {
             });
             if self.is_destroy() {
                 self.list_unreachable_resources(record, part, &inspection);
+            } else {
+                self.warn_about_handovers(&inspection);
             }
             ledgers.push((part.login.clone(), inspection));
         }

@@ -104,6 +104,21 @@ impl Run {
             .collect()
     }
 
+    /// Warns about the playbooks that this project no longer imports, and that another project keeps.
+    pub(crate) fn warn_about_handovers(&self, inspection: &Inspection) {
+        let project = transport::quote(self.options.project.as_deref().unwrap_or_default());
+        for (playbook, other) in &inspection.handed_over {
+            let text = format!(
+                "{playbook} is no longer imported, but the project {other} keeps its resources"
+            );
+            let hint = format!(
+                "if that project's playbook was renamed or deleted: `engine project rename {} {project}`",
+                transport::quote(other)
+            );
+            self.warn(Diagnostic::input(text).hint(hint));
+        }
+    }
+
     fn warn_if_checkout_is_outdated(&self) {
         for commit in self.last_commits().iter().filter(|commit| self.commit.lacks(commit)) {
             let warning = Diagnostic::input(format!(
@@ -197,6 +212,7 @@ impl Run {
         let Some(mut report) = self.run_report(host) else { return };
         let former_names = self.records.former_names.for_host(host);
         for inspection in ledger_inspections {
+            self.warn_about_handovers(inspection);
             let similar = inspection.similar_deployments.iter().filter(|candidate| {
                 is_complete(&report) && !former_names.contains(&candidate.name)
             });

@@ -28,6 +28,11 @@ impl DeclaredTasks {
                 .as_ref()
                 .and_then(Node::as_str)
                 .or_else(|| argument(task, &["file", "name", "role"]));
+            if let Some(path) =
+                target.filter(|_| module == "include_tasks").and_then(|name| leaf_file(task, name))
+            {
+                return self.0.add_leaf_file(path);
+            }
             return self.0.add_include(target.filter(|target| !target.contains('{')));
         }
         // The name may have had another value when the task was recorded.
@@ -75,6 +80,15 @@ impl DeclaredTasks {
         let (name, location) = unrendered_name_and_location(task);
         self.record_skipped(task, name, &location);
     }
+}
+
+/// Returns the path of the task file that an include names, if it certainly includes no further tasks.
+fn leaf_file(task: &Task, name: &str) -> Option<String> {
+    let path = task.place.source.path().with_file_name(name);
+    let text = std::fs::read_to_string(&path).ok()?;
+    let may_include =
+        ["_tasks", "_role", "include:", "$ANSIBLE_VAULT"].iter().any(|word| text.contains(word));
+    (!may_include).then(|| path.display().to_string())
 }
 
 fn unrendered_name_and_location(task: &Task) -> (&str, String) {
