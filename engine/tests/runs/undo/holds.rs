@@ -17,7 +17,8 @@ fn moved_data_survives_undo_and_destroy() {
     project.write("a/old/data", "x".repeat(2 << 20));
     project.write("b/old/data", "small");
     let copy = "{copy: {src: '{{ root }}/old/', dest: '{{ root }}/new/', remote_src: true}}";
-    write_playbook(&project, "", &[copy, "{file: {path: '{{ root }}/old', state: absent}}"]);
+    let grant = "{lineinfile: {path: '{{ root }}/admins', line: eve, create: true}}";
+    write_playbook(&project, "", &[grant, copy, "{file: {path: '{{ root }}/old', state: absent}}"]);
     project.run_with(0, APPLY, &SMALL_STORE);
     insta::assert_snapshot!(partial_undo(&project));
     assert!(project.path("b/old/data").exists() && !project.path("b/new").exists());

@@ -32,6 +32,7 @@ use std::path::{Path, PathBuf};
 
 /// A larger directory tree is not recorded when it is removed, or created by a program.
 const MAX_TREE_ENTRIES: usize = 10_000;
+const MAX_EDITED_BYTES: usize = 64 << 10;
 const OTHERS_READ: u32 = 0o004;
 const PASSWORD_FILES: [&str; 4] = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-"];
 /// The files in which ufw keeps its state.
@@ -541,13 +542,21 @@ impl Recorder<'_> {
     }
 
     /// Returns where the content that was just written to a file comes from.
-    fn take_origin(&mut self, resource: &Resource, state: &State) -> Option<ContentOrigin> {
+    fn take_origin(
+        &mut self,
+        resource: &Resource,
+        state: &State,
+        content: Option<&[u8]>,
+    ) -> Option<ContentOrigin> {
         let (path, digest) = resource.id.path().zip(state.as_ref()?.get(CONTENT_FIELD))?;
         if self.host.secret {
             self.writer.secrets.add_digest(digest);
         }
+        // Modules build such text from their arguments, unlike an archive or a large dump.
+        let is_short_text =
+            content.is_some_and(|bytes| bytes.len() <= MAX_EDITED_BYTES && !bytes.contains(&0));
         original_of_backup(&path).is_none().then(|| ContentOrigin {
-            is_declared: self.capture.owns_files || self.writer.recording.is_undo,
+            is_declared: self.capture.owns_files || is_short_text || self.writer.recording.is_undo,
             sources: std::mem::take(&mut self.capture.sources),
         })
     }
@@ -568,6 +577,7 @@ impl Recorder<'_> {
         if !self.check_no_secrets(&resource, &state) {
             return;
         }
+        let origin = self.take_origin(&resource, &state, content.as_deref());
         let mut is_new_directory = false;
         match (resource.kind(), &before, &mut state) {
             (Some(Kind::File), None, Some(after)) => {
@@ -584,7 +594,6 @@ impl Recorder<'_> {
             }
             _ => {}
         }
-        let origin = self.take_origin(&resource, &state);
         self.append(&Record::After { resource: resource.clone(), state, origin });
         if let Some(path) = resource.id.path().filter(|_| is_new_directory) {
             // If the tree is too large, an undo finds the directory not empty and reports that.

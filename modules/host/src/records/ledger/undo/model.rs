@@ -71,7 +71,7 @@ pub(super) struct UnrecordedPath {
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct ContentOrigin {
-    /// True if the task declares the whole file.
+    /// True if the content comes from the task, apart from that of `sources`.
     pub(super) is_declared: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) sources: Vec<CopySource>,
