@@ -76,7 +76,10 @@ fn a_link_goes_with_its_target_even_if_the_play_was_renamed() {
     let link = "    - file: {state: link, src: '{{ inventory_hostname }}-{{ site }}.conf', dest: '{{ playbook_dir }}/link-{{ site }}.conf'}\n  post_tasks:";
     let site = ROLLING.replace("hosts: all", "hosts: a").replace("  post_tasks:", link);
     let project = deployed(&site);
-    project.write("site.yaml", site.replace("serial: 1", "name: Renamed"));
+    project.write(
+        "site.yaml",
+        site.replace("serial: 1", "name: Renamed").replace("Reload", "Refresh"),
+    );
     project.run(0, "apply -y -i hosts -e site=new --prune");
     assert_eq!(project.lines("log"), ["a-new.conf link-new.conf"]);
 }
@@ -86,10 +89,13 @@ fn a_file_stays_while_a_kept_file_refers_to_it() {
     let project = Project::with_tasks(
         " [{copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, loop: '{{ files.split(\",\") }}'}]",
     );
-    project.run(0, "apply -y -i localhost, -c local -e files=site,key,other");
-    project.write("site", format!("key {};", project.path("key").display()));
+    project.run(0, "apply -y -i localhost, -c local -e files=site,key,tls.conf,other");
+    project.write("site", format!("key {}; include tls.conf;", project.path("key").display()));
     project.run(0, "apply -y -i localhost, -c local -e files=new --prune");
-    assert_eq!(["key", "other"].map(|name| project.path(name).exists()), [true, false]);
+    assert_eq!(
+        ["key", "tls.conf", "other"].map(|name| project.path(name).exists()),
+        [true, true, false]
+    );
 }
 
 #[test]

@@ -22,9 +22,15 @@ pub(super) fn keep_referenced(host: &mut Host, orphans: &mut [Orphan]) {
     for (index, orphan) in orphans.iter().enumerate() {
         let Some(text) = kept_text(host, orphan) else { continue };
         let words = text.split(|c: char| c.is_whitespace() || "\"';,=<>()".contains(c));
-        referrers.extend(
-            words.filter(|word| word.starts_with('/')).map(|word| (word.to_owned(), index)),
-        );
+        let Some(path) = orphan.id.path() else { continue };
+        // A relative path may start at any directory above the file, as nginx's do.
+        for word in words.filter(|word| word.contains(['/', '.'])) {
+            referrers.extend(
+                path.ancestors()
+                    .skip(1)
+                    .map(|directory| (directory.join(word).display().to_string(), index)),
+            );
+        }
     }
     for index in 0..orphans.len() {
         let orphan = &orphans[index];

@@ -243,7 +243,14 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
         run.pruning.with_host(host, |state| state.finished_play = Some(outlook.stage.play.clone()));
     }
     let is_notified = |orphan: &Orphan| {
-        orphan.handlers.iter().any(|(_, name)| run.progress.is_pending(host, name))
+        // A handler may have been renamed along with its play.
+        let may_be_renamed = outlook.point == PrunePoint::Handlers
+            && run.progress.any_notified(host)
+            && orphan.stage().is_some_and(|stage| !run.records.source.has_play_of(stage));
+        orphan
+            .handlers
+            .iter()
+            .any(|(_, name)| may_be_renamed || run.progress.is_pending(host, name))
     };
     let notified = ledgers
         .iter()
