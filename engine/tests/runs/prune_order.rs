@@ -130,3 +130,17 @@ fn a_skipped_task_file_does_not_protect_another_role() {
     }
     assert_eq!(["base.conf", "guest.conf"].map(|name| project.path(name).exists()), [true, false]);
 }
+
+#[test]
+fn a_loop_over_missing_files_keeps_those_that_exist() {
+    let project = Project::with_tasks(
+        "
+    - {stat: {path: '{{ playbook_dir }}/{{ item }}'}, loop: [seed], register: found}
+    - copy: {dest: '{{ playbook_dir }}/{{ item.item }}', content: x}
+      loop: \"{{ found.results | rejectattr('stat.exists') }}\"",
+    );
+    for _ in 0..2 {
+        project.run(0, "apply -y -i localhost, -c local --prune");
+    }
+    assert!(project.path("seed").exists());
+}

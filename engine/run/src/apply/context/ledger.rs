@@ -44,6 +44,23 @@ impl TaskContext<'_> {
         ));
     }
 
+    /// Returns true if a loop filters a registered result. That is a condition: it typically leaves
+    /// out the items that an earlier run has created.
+    pub(crate) fn filters_registered_result(&self, task_loop: &playbook::Loop) -> bool {
+        let Some(text) = task_loop.items.as_str() else { return false };
+        let words = || text.split(|c: char| !c.is_alphanumeric() && c != '_');
+        let variables = self.run.fleet.host_variables(self.host);
+        let is_registered = |name: &str| {
+            language::locks::read(&variables.set)
+                .get(name)
+                .and_then(Value::as_map)
+                .is_some_and(|result| result.contains_key("changed"))
+        };
+        words().any(|word| {
+            matches!(word, "select" | "selectattr" | "reject" | "rejectattr" | "difference")
+        }) && words().any(is_registered)
+    }
+
     /// Records a loop item that was skipped while other items ran.
     pub(crate) fn record_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.task_info.handler {

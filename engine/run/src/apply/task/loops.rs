@@ -348,6 +348,7 @@ impl TaskContext<'_> {
         let skipped: Vec<&Value> = skipped.collect();
         if outcomes.len() < items.len() && self.start().await
             || !items.is_empty() && skipped.len() == items.len()
+            || self.filters_registered_result(task_loop)
         {
             self.record_unevaluated();
         } else {

@@ -346,8 +346,14 @@ impl Ledger {
             // The unit is removed with its file.
             orphan.retention = Some(Retention::permanent(""));
         }
-        // Memberships are removed with their user.
-        let removed = orphans.iter().filter(|orphan| orphan.retention.is_none());
+        // Memberships are removed with their user, but a modified user may be kept.
+        let removed = orphans.iter().filter(|orphan| {
+            orphan.retention.is_none()
+                && orphan.user().is_some_and(|user| {
+                    compare::user_profile(host, user)
+                        .is_ok_and(|profile| profile == orphan.entry.profile)
+                })
+        });
         let users: HashSet<String> = removed.filter_map(Orphan::user).map(str::to_owned).collect();
         orphans.retain(|orphan| {
             orphan.kind() != membership::KIND || !users.contains(&orphan.change_name)
@@ -504,7 +510,19 @@ impl OrphanSearch<'_> {
         }
         let traits = (modules.traits)(&task.module);
         match entry.kind().mechanism() {
-            Mechanism::User | Mechanism::Group | Mechanism::Crontab => None,
+            Mechanism::User | Mechanism::Group => {
+                let argument = if entry.kind() == Kind::User { "owner" } else { "group" };
+                self.deployment
+                    .declared_tasks()
+                    .find(|task| {
+                        task.argument(argument) == Some(entry.name.as_str())
+                            && task.argument("state") != Some("absent")
+                    })
+                    .map(|task| {
+                        Retention::temporary(format!("the task `{}` relies on it", task.name))
+                    })
+            }
+            Mechanism::Crontab => None,
             _ if entry.kind == membership::KIND => None,
             Mechanism::Package if traits.installs_packages => {
                 package_retention(host, id, entry, task)
