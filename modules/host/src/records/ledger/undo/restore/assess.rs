@@ -175,7 +175,9 @@ impl<'a> Assessor<'a, '_> {
         let host = &mut *self.restorer.host;
         let holder = if kind == Kind::User { host.user_name(id)? } else { host.group_name(id)? };
         match holder.filter(|holder| holder != name) {
-            Some(holder) => Err(Obstacle::Reason(format!("its ID {id} now belongs to {holder}"))),
+            Some(holder) => Err(Obstacle::Reason(format!(
+                "its ID {id} now belongs to {holder}; once that account is gone, repeat the undo"
+            ))),
             None => Ok(()),
         }
     }
