@@ -199,6 +199,7 @@ fn older_commits_are_pointed_out() {
         "{drift}"
     );
     git(&project, "checkout HEAD~");
+
     for command in ["plan", "apply -y"] {
         assert!(
             project
@@ -239,4 +240,21 @@ fn destroy_by_name_honours_the_protection_beside_the_playbook() {
             .contains("engine_protect")
     );
     assert!(project.path("plays/data").exists());
+}
+
+#[test]
+fn an_older_checkout_prunes_only_from_a_plan() {
+    let project = project();
+    for command in ["init", "commit --allow-empty -m one", "commit --allow-empty -m two"] {
+        git(&project, command);
+    }
+    project.run(0, "apply -y -i hosts -e team=ann,new");
+    git(&project, "checkout HEAD~");
+    for _ in 0..2 {
+        project.run(3, "apply -y -i hosts -e team=ann --prune");
+    }
+    assert_eq!(project.lines("admins"), ["ann", "new"]);
+    project.run(0, "plan -i hosts -e team=ann --prune --out plan.json");
+    project.run(0, "apply -y plan.json -e team=ann");
+    assert_eq!(project.lines("admins"), ["ann"]);
 }

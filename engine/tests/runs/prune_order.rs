@@ -144,3 +144,25 @@ fn a_loop_over_missing_files_keeps_those_that_exist() {
     }
     assert!(project.path("seed").exists());
 }
+
+#[test]
+fn a_new_skipped_item_does_not_protect_a_leaver() {
+    let project = Project::with_tasks(
+        " [{copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, loop: '{{ team | list }}', when: item not in guests}]",
+    );
+    for (team, guests) in [("abc", "d"), ("acd", "cd")] {
+        project.run(
+            0,
+            &format!("apply -y -i localhost, -c local --prune -e team={team} -e guests={guests}"),
+        );
+    }
+    assert_eq!(["b", "c"].map(|name| project.path(name).exists()), [false, true]);
+}
+
+#[test]
+fn a_validation_does_not_see_the_old_file() {
+    let check = "    - {shell: 'test $(ls a-*.conf | wc -l) = 1', changed_when: false}";
+    let project =
+        deployed(&ROLLING.replace("  post_tasks:\n    - command: test ! -e broken", check));
+    project.run(0, "apply -y -i hosts -e site=new --prune");
+}

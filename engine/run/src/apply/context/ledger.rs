@@ -1,6 +1,7 @@
 //! Information that a task provides to the ledger and the lockout guard in addition to its request.
 
 use super::TaskContext;
+use crate::apply::run::records::skipped::item_key;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use protocol::value::Value;
@@ -61,15 +62,18 @@ impl TaskContext<'_> {
         }) && words().any(is_registered)
     }
 
+    /// Identifies the current item of a loop that may skip items.
+    pub(crate) fn conditional_item_key(&self, scope: &HostScope) -> Option<String> {
+        if scope.hidden || self.task.looped.is_none() || self.inherited.when.is_empty() {
+            return None;
+        }
+        item_key(scope.locals.get(scope.locals.get("ansible_loop_var")?)?)
+    }
+
     /// Records a loop item that was skipped while other items ran.
     pub(crate) fn record_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.task_info.handler {
-            self.run.progress.record_skipped_item(
-                self.host,
-                self.task,
-                &self.task_info,
-                &item.redacted().to_string(),
-            );
+            self.run.progress.record_skipped_item(self.host, self.task, &self.task_info, item);
         }
     }
 

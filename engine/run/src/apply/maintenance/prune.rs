@@ -149,6 +149,24 @@ impl HostPruner<'_> {
         self.run.protection(self.host, None)
     }
 
+    /// Fails the host and returns false if nobody has seen a plan, and the checkout lacks the last
+    /// applied commit. Whatever that commit added would look as if it were no longer declared.
+    fn check_checkout(&self, ledgers: &[LedgerOrphans]) -> bool {
+        let is_unplanned =
+            self.run.mode.is_apply() && !self.run.is_destroy() && !self.run.has_reviewed_plan();
+        let last = ledgers.first().and_then(|ledger| ledger.last_commit.as_ref());
+        let Some(commit) = last.filter(|commit| is_unplanned && self.run.commit.lacks(commit))
+        else {
+            return true;
+        };
+        let hint = "update the checkout; to go back on purpose, apply a saved or confirmed plan";
+        self.fail(
+            format!("refused to prune: this checkout lacks the last applied commit, {commit}"),
+            Some(hint.into()),
+        );
+        false
+    }
+
     /// Fails the host before anything is removed.
     fn fail(&self, summary: String, hint: Option<String>) {
         self.run.progress.remove_from_play(self.host, HostExit::Failed);
@@ -175,6 +193,9 @@ impl HostPruner<'_> {
             .filter(counts_toward_limit)
             .map(|orphan| &*orphan.label)
             .collect();
+        if !removals.is_empty() && !self.check_checkout(ledgers) {
+            return false;
+        }
         let earlier_count = self.run.pruning.with_host(self.host, |state| state.removal_count);
         let (count, managed) = (
             earlier_count + removals.len(),

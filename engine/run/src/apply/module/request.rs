@@ -198,7 +198,9 @@ pub(crate) async fn send_with_journal_step(
         } else {
             Vec::new()
         },
-        source: record.as_ref().map(|_| Encoded::new(&ctx.run.task_source(ctx.host, machine))),
+        source: record.as_ref().map(|_| {
+            Encoded::new(&ctx.run.task_source(ctx.host, machine, ctx.conditional_item_key(scope)))
+        }),
         role: record.as_ref().and(ctx.inherited.role.as_ref()).map(|role| role.name.clone()),
         record,
         has_secrets: secret,

@@ -20,6 +20,10 @@ pub(crate) enum PrunePoint {
     EndOfBatch,
 }
 
+pub(crate) fn is_command(step: &Step) -> bool {
+    playbook::controller_actions::traits(step.module()).runs_command
+}
+
 pub(crate) fn may_start_unit(step: &Step) -> bool {
     playbook::controller_actions::traits(step.module()).controls_systemd_units
         || step.module() == "systemd_unit"
@@ -51,9 +55,12 @@ pub(super) fn may_prune_before(run: &Run, batch: &Batch, step: &Step, host: &str
     let Some(point) = run.pruning.in_play.get().and_then(|_| before(batch, step)) else {
         return false;
     };
+    let may_validate = is_command(step) && run.progress.any_notified(host);
     run.pruning.with_host(host, |state| match point {
         PrunePoint::UnitStart => !state.has_declared_everything,
-        _ => !state.early_checks.contains(&step.id),
+        _ => {
+            may_validate && !state.has_declared_everything || !state.early_checks.contains(&step.id)
+        }
     })
 }
 

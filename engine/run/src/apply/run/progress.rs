@@ -557,7 +557,13 @@ impl Progress {
     }
 
     /// Records a loop item that was skipped while other items ran.
-    pub(crate) fn record_skipped_item(&self, host: &str, task: &Task, name: &TaskInfo, item: &str) {
+    pub(crate) fn record_skipped_item(
+        &self,
+        host: &str,
+        task: &Task,
+        name: &TaskInfo,
+        item: &protocol::value::Value,
+    ) {
         self.with_host(host, |h| h.declared.record_skipped_item(task, name, item));
     }
 

@@ -113,12 +113,18 @@ impl Run {
         Ok(protection)
     }
 
+    /// Returns true if the run applies a saved or confirmed plan.
+    pub(crate) fn has_reviewed_plan(&self) -> bool {
+        self.rules.reviewed_plan.get().is_some()
+            && !self.rules.is_plan_unreviewed.load(Ordering::Relaxed)
+    }
+
     /// Returns true if this run must not change the host, because the host requires a plan and the
     /// run applies no saved or confirmed one.
     pub(crate) fn lacks_plan_for(&self, host: &str) -> Result<bool> {
-        let is_reviewed = self.rules.reviewed_plan.get().is_some()
-            && !self.rules.is_plan_unreviewed.load(Ordering::Relaxed);
-        Ok(self.host_rules(host)?.requires_plan && self.mode.is_apply() && !is_reviewed)
+        Ok(self.host_rules(host)?.requires_plan
+            && self.mode.is_apply()
+            && !self.has_reviewed_plan())
     }
 
     /// Checks that this run may change these hosts.

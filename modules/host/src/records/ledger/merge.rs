@@ -175,6 +175,7 @@ impl Deployment {
             let is_skipped = || {
                 report.skipped.may_contain(&recorded)
                     || skipped_items.may_contain(&recorded, task.skipped_items.as_ref())
+                        && !report.skipped.rules_out_item(&recorded, task.source.item.as_ref())
             };
             let since = match &task.status {
                 TaskStatus::Declared => run.id.clone(),

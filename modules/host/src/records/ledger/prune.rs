@@ -333,7 +333,7 @@ impl Ledger {
             .iter()
             .filter_map(|(id, claims)| search.describe_orphan(host, modules, id, claims))
             .collect();
-        super::references::keep_referenced(host, &mut orphans);
+        super::references::keep_referenced(host, deployment, &mut orphans);
         let unit_files = orphans
             .iter()
             .filter(|orphan| orphan.retention.is_none())
@@ -345,6 +345,16 @@ impl Ledger {
         }) {
             // The unit is removed with its file.
             orphan.retention = Some(Retention::permanent(""));
+        }
+        // Removing a template does not stop its instances.
+        for orphan in orphans.iter_mut().filter(|orphan| orphan.entry.kind() == Kind::Unit) {
+            if let Some((prefix, instance)) = orphan.entry.name.split_once('@')
+                && let Some((instance, suffix)) = instance.rsplit_once('.')
+                && !instance.is_empty()
+                && units.contains(&format!("{prefix}@.{suffix}"))
+            {
+                orphan.retention.take_if(|kept| kept.is_permanent);
+            }
         }
         // Memberships are removed with their user, but a modified user may be kept.
         let removed = orphans.iter().filter(|orphan| {

@@ -2,50 +2,86 @@
 //! configuration was edited. Its service would no longer start without them.
 
 use super::compare;
-use super::model::RemovalPolicy;
+use super::model::{Deployment, RemovalPolicy};
 use super::prune::{Orphan, Retention};
 use crate::Host;
 use protocol::model::kind::Kind;
 use std::collections::HashMap;
+use std::path::Path;
 
 /// A larger file is not a configuration file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-pub(super) fn keep_referenced(host: &mut Host, orphans: &mut [Orphan]) {
-    let is_candidate = |orphan: &Orphan| {
-        orphan.retention.is_none() && orphan.id.is_path() && orphan.entry.kind() != Kind::Directory
-    };
-    if !orphans.iter().any(is_candidate) {
+pub(super) fn keep_referenced(host: &mut Host, deployment: &Deployment, orphans: &mut [Orphan]) {
+    let mut candidates: HashMap<String, usize> = HashMap::new();
+    for (index, orphan) in orphans.iter().enumerate() {
+        if orphan.retention.is_none()
+            && orphan.id.is_path()
+            && orphan.entry.kind() != Kind::Directory
+        {
+            candidates
+                .extend([&orphan.change_name, &orphan.id.name].map(|name| (name.clone(), index)));
+        }
+    }
+    if candidates.is_empty() {
         return;
     }
-    let mut referrers: HashMap<String, usize> = HashMap::new();
+    let mut retentions = Vec::new();
     for (index, orphan) in orphans.iter().enumerate() {
-        let Some(text) = kept_text(host, orphan) else { continue };
-        let words = text.split(|c: char| c.is_whitespace() || "\"';,=<>()".contains(c));
-        let Some(path) = orphan.id.path() else { continue };
-        // A relative path may start at any directory above the file, as nginx's do.
-        for word in words.filter(|word| word.contains(['/', '.'])) {
-            referrers.extend(
-                path.ancestors()
-                    .skip(1)
-                    .map(|directory| (directory.join(word).display().to_string(), index)),
+        let Some((path, text)) = orphan.id.path().zip(kept_text(host, orphan)) else { continue };
+        // The ledger forgets a file that it keeps for good, so the next prune could not tell.
+        let is_permanent = orphan.retention.as_ref().is_some_and(|kept| kept.is_permanent);
+        let retention = Retention {
+            reason: format!("{} is kept and refers to it", orphan.label),
+            is_permanent,
+        };
+        retentions.extend(
+            referenced(&path, &text, &candidates)
+                .filter(|other| *other != index)
+                .map(|other| (other, retention.clone())),
+        );
+    }
+    for task in deployment.declared_tasks() {
+        for claim in task.claims.iter().filter(|claim| claim.managed_properties.content) {
+            let is_file =
+                deployment.resources.get(&claim.id).is_some_and(|entry| entry.kind() == Kind::File);
+            let Some(path) = claim.id.path().filter(|_| is_file) else { continue };
+            let Some(text) = read_text(host, &path) else { continue };
+            let retention =
+                Retention::temporary(format!("a file of the task `{}` refers to it", task.name));
+            retentions.extend(
+                referenced(&path, &text, &candidates).map(|other| (other, retention.clone())),
             );
         }
     }
-    for index in 0..orphans.len() {
-        let orphan = &orphans[index];
-        let referrer =
-            referrers.get(&orphan.change_name).or_else(|| referrers.get(&orphan.id.name));
-        if let Some(&referrer) =
-            referrer.filter(|referrer| **referrer != index && is_candidate(orphan))
-        {
-            let Orphan { label, retention, .. } = &orphans[referrer];
-            let reason = format!("{label} is kept and refers to it");
-            // The ledger forgets a file that it keeps for good, so the next prune could not tell.
-            let is_permanent = retention.as_ref().is_some_and(|kept| kept.is_permanent);
-            orphans[index].retention = Some(Retention { reason, is_permanent });
-        }
+    for (index, retention) in retentions {
+        orphans[index].retention = Some(retention);
     }
+}
+
+/// Returns the candidates that the file at `path` names outside comments.
+fn referenced(
+    path: &Path,
+    text: &str,
+    candidates: &HashMap<String, usize>,
+) -> impl Iterator<Item = usize> {
+    text.lines()
+        .filter(|line| !line.trim_start().starts_with('#'))
+        .flat_map(|line| line.split(|c: char| c.is_whitespace() || "\"';,=<>()".contains(c)))
+        .filter(|word| word.contains(['/', '.']))
+        // A relative path may start at any directory above the file, as nginx's do.
+        .filter_map(move |word| {
+            path.ancestors()
+                .skip(1)
+                .find_map(|directory| candidates.get(directory.join(word).to_str()?).copied())
+        })
+}
+
+fn read_text(host: &mut Host, path: &Path) -> Option<String> {
+    if std::fs::metadata(path).is_ok_and(|stat| stat.len() > MAX_FILE_BYTES) {
+        return None;
+    }
+    Some(String::from_utf8_lossy(&host.files().read_if_exists(path).ok()??).into_owned())
 }
 
 /// Returns the text of a file that the project wrote and that prune keeps. The removal of a file
@@ -67,5 +103,5 @@ fn kept_text(host: &mut Host, orphan: &Orphan) -> Option<String> {
     {
         return None;
     }
-    Some(String::from_utf8_lossy(&host.files().read_if_exists(&path).ok()??).into_owned())
+    read_text(host, &path)
 }

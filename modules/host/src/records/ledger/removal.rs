@@ -83,6 +83,14 @@ pub(super) fn prepare(
             (None, Mechanism::User) => prepare_user(host, orphan)?,
             (None, Mechanism::Group) => prepare_group(host, orphan)?,
             (None, Mechanism::AnyFirewall) => RemovalStep::RemovePort,
+            (None, _) if orphan.entry.kind() == Kind::Unit => RemovalStep::Run(
+                "systemd".into(),
+                Map::from_iter([
+                    ("name".into(), orphan.change_name.as_str().into()),
+                    ("state".into(), "stopped".into()),
+                    ("enabled".into(), false.into()),
+                ]),
+            ),
             (None, Mechanism::Mount) => RemovalStep::RemoveMount,
             (None, _) if orphan.kind() == membership::KIND => RemovalStep::RemoveMembership,
             (None, mechanism) if mechanism != Mechanism::Crontab && orphan.id.is_named() => {

@@ -20,6 +20,9 @@ pub struct SkippedTasks {
     /// The paths of the skipped task files that include nothing themselves.
     #[serde(default)]
     leaf_files: BTreeSet<String>,
+    /// The digests of the names of the items in `loops`; `None` for an item without a name.
+    #[serde(default)]
+    item_keys: BTreeMap<String, BTreeSet<Option<String>>>,
     /// The files of which at least one task has run.
     visited_files: BTreeSet<String>,
 }
@@ -98,6 +101,24 @@ impl SkippedTasks {
             .or_insert_with(|| (task, BTreeSet::new()))
             .1
             .insert(digest(item));
+    }
+
+    /// Adds the name of an item that the loop at `location` has skipped.
+    #[doc(hidden)]
+    pub fn add_item_key(&mut self, location: &str, key: Option<String>) {
+        self.item_keys.entry(location.to_owned()).or_default().insert(key);
+    }
+
+    /// Returns true if only the recorded task's own loop has skipped items, and all have other names.
+    pub(super) fn rules_out_item(&self, recorded: &RecordedTask<'_>, key: Option<&String>) -> bool {
+        key.is_some()
+            && self.loops.values().filter(|(task, _)| task.may_match(recorded)).all(|(task, _)| {
+                task.name == recorded.name
+                    && self
+                        .item_keys
+                        .get(&task.place)
+                        .is_some_and(|keys| !keys.contains(&None) && !keys.contains(&key.cloned()))
+            })
     }
 
     /// Adds an include that was not evaluated. `target` is the file or role that it names, unless

@@ -25,6 +25,9 @@ pub struct TaskSource {
     /// The host that delegated it to this machine.
     #[serde(skip_serializing_if = "is_default")]
     pub delegator: Option<String>,
+    /// The digest of the name of its loop item, if the task has a condition.
+    #[serde(skip_serializing_if = "is_default")]
+    pub item: Option<String>,
 }
 
 /// The tasks of a play between two handler flushes.

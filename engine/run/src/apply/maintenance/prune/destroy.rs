@@ -224,8 +224,10 @@ impl Run {
             // Another role may have orphans of its own.
             ledger.orphans.retain(|orphan| covers_orphan(&report, orphan));
             // Only an apply can confirm that the host was renamed, because it compares the tasks.
-            for name in ledger.other_names.iter().filter(|name| self.may_be_former_name(host, name))
-            {
+            for name in ledger.other_names.iter().filter(|name| {
+                (name.host == host || name.host != "localhost")
+                    && self.may_be_former_name(host, name)
+            }) {
                 let text = format!(
                     "resources that `{}` applied to the host name `{}` are kept: only an apply can take them over",
                     name.project, name.host

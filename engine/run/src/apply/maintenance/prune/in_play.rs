@@ -108,6 +108,13 @@ impl Outlook {
         let has_tasks_left =
             self.in_play.iter().chain(&self.later).any(|step| step.task().is_some());
         match self.point {
+            // The command may validate the configuration that a handler is going to load.
+            PrunePoint::Check
+                if has_notifications
+                    && self.in_play.first().is_some_and(|step| prune_points::is_command(step)) =>
+            {
+                !in_stage.any(|step| step.is_include() || may_migrate(batch, step))
+            }
             PrunePoint::Check => {
                 // A `stat` may only prepare a command that still needs the old files.
                 let traits = |step: &Arc<Step>| playbook::controller_actions::traits(step.module());

@@ -1,13 +1,14 @@
 //! Collects a host's orphans (resources that are no longer declared) from the ledgers of all users
 //! that the project has used there.
 
-use crate::apply::maintenance::record::MachineRecord;
+use crate::apply::maintenance::record::{MachineRecord, Relation};
+use crate::apply::maintenance::work_left::is_whole_success;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
 use crate::apply::run::redaction::Redactor;
-use host::ledger::{Inspection, Orphan, Query, RunReport};
+use host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
 use language::diagnostic::{Kind, Result};
 use protocol::ledger::TaskOwner;
@@ -20,6 +21,8 @@ pub(super) struct LedgerOrphans {
     pub(super) orphans: Vec<Orphan>,
     /// How many resources the project has in this ledger.
     pub(super) managed_count: usize,
+    /// The commit of the last successful apply on the host.
+    pub(super) last_commit: Option<Commit>,
     /// Masks the secrets in names.
     pub(super) redactor: Arc<Redactor>,
     /// The other projects and host names that have resources in this ledger.
@@ -105,6 +108,9 @@ impl Run {
             .chain(self.records.ledger_usage.logins(host))
             .filter(is_available)
             .collect();
+        let last_success = record.generations().into_iter().rfind(|run| {
+            is_whole_success(run) && self.relation_to(&record, run) != Relation::Foreign
+        });
         let mut results = Vec::new();
         for (login, Inspection { mut orphans, managed_count, secrets, other_names, roles, .. }) in
             ledgers
@@ -136,6 +142,7 @@ impl Run {
                 .map(|orphan| &orphan.change_name);
             let redactor = Arc::new(Redactor::for_names(secrets.iter().chain(secret_names)));
             results.push(LedgerOrphans {
+                last_commit: last_success.and_then(|run| run.commit.clone()),
                 login,
                 orphans,
                 managed_count,

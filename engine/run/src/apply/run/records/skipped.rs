@@ -8,6 +8,8 @@ use language::yaml::Node;
 use plan::event::TaskInfo;
 use playbook::library::originals::without_prefix;
 use playbook::{Task, short_name};
+use protocol::value::Value;
+use sha2::{Digest, Sha256};
 
 /// A path with fewer literal characters around its templates would match unrelated resources.
 const MIN_LITERAL_CHARS: usize = 3;
@@ -44,11 +46,15 @@ impl DeclaredTasks {
         self.0.add(describe_skipped_task(task, name, location));
     }
 
-    pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskInfo, item: &str) {
+    pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskInfo, item: &Value) {
         // In a looped include, each item may give the task another name.
         let template = task.name.as_ref().and_then(Node::as_str).filter(|text| text.contains("{{"));
         let pattern = template.map_or_else(|| name.name.clone(), template_to_wildcard);
-        self.0.add_item(describe_skipped_task(task, &pattern, &name.place), item);
+        self.0.add_item(
+            describe_skipped_task(task, &pattern, &name.place),
+            &item.redacted().to_string(),
+        );
+        self.0.add_item_key(&name.place, item_key(item));
     }
 
     /// Records that the task at `location` (`file:line`) has started.
@@ -89,6 +95,17 @@ fn leaf_file(task: &Task, name: &str) -> Option<String> {
     let may_include =
         ["_tasks", "_role", "include:", "$ANSIBLE_VAULT"].iter().any(|word| text.contains(word));
     (!may_include).then(|| path.display().to_string())
+}
+
+/// Returns the digest of what names a loop item, whatever its other fields are. `None` if nothing does.
+pub(crate) fn item_key(item: &Value) -> Option<String> {
+    let name = match item.as_map() {
+        Some(fields) => ["name", "username", "user"].iter().find_map(|key| fields.get(*key))?,
+        None => item,
+    };
+    name.as_str()
+        .filter(|_| !name.has_secret())
+        .map(|name| format!("{:.12x}", Sha256::digest(name)))
 }
 
 fn unrendered_name_and_location(task: &Task) -> (&str, String) {

@@ -166,7 +166,12 @@ impl Run {
     }
 
     /// Returns the source of the task that `host` is running, for the record of `machine`.
-    pub(crate) fn task_source(&self, host: &str, machine: &str) -> TaskSource {
+    pub(crate) fn task_source(
+        &self,
+        host: &str,
+        machine: &str,
+        item: Option<String>,
+    ) -> TaskSource {
         let source = &self.records.source;
         let play = source.play_sources().get(lock(&source.position).play_index);
         TaskSource {
@@ -174,6 +179,7 @@ impl Run {
             playbook: play.and_then(|play| play.shared_file.clone()),
             // Such a run may have fewer flushes.
             stage: source.stage(host).filter(|_| !self.selects_tasks()),
+            item,
             delegator: (host != machine).then(|| host.to_owned()),
         }
     }
