@@ -7,6 +7,7 @@ mod index;
 mod log;
 mod outline;
 
+use crate::event::TaskInfo;
 use crate::fingerprint::Fingerprinter;
 pub use index::{CallIndex, TaskCalls};
 pub use log::CallLog;
@@ -140,10 +141,10 @@ impl Call {
         (fingerprinter.fingerprint_text(&known.to_json().to_string(), is_secret), fillings)
     }
 
-    /// Returns the form in which a plan stores the call of the task at `path`.
+    /// Returns the form in which a plan stores the call.
     fn to_reviewed(
         &self,
-        path: &str,
+        caller: Caller<'_>,
         grant: Grant,
         is_binding: bool,
         fingerprinter: &Fingerprinter,
@@ -163,7 +164,8 @@ impl Call {
             CallGap { at, around, around_anywhere, outline }
         };
         ReviewedCall {
-            path: path.to_owned(),
+            path: caller.path.to_owned(),
+            is_handler: caller.is_handler,
             grant,
             is_binding,
             fingerprint: exact,
@@ -171,6 +173,20 @@ impl Call {
             is_secret: self.is_secret,
             gaps: paths.into_iter().map(gap).collect(),
         }
+    }
+}
+
+/// The task that makes a call.
+#[derive(Debug, Clone, Copy)]
+pub struct Caller<'a> {
+    path: &'a str,
+    is_handler: bool,
+}
+
+impl<'a> Caller<'a> {
+    /// Identifies a task in every run of the same input.
+    pub fn of(task: &'a TaskInfo) -> Caller<'a> {
+        Caller { path: &task.path, is_handler: task.handler }
     }
 }
 
@@ -245,6 +261,10 @@ pub enum Grant {
 pub struct ReviewedCall {
     /// The task's identity, as in `PlannedTask::path`.
     path: String,
+    /// True for a handler. A role's task and handler have one path if they are on the same line of
+    /// their `main.yaml`.
+    #[serde(default, rename = "handler", skip_serializing_if = "Not::not")]
+    pub(crate) is_handler: bool,
     /// What the task may do.
     pub grant: Grant,
     /// True if the task may make even its listed changes only through a reviewed call, because they

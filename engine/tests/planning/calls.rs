@@ -44,6 +44,16 @@ fn known_arguments_are_shown_and_enforced_whatever_else_is_unknown() {
 }
 
 #[test]
+fn a_task_is_not_held_to_the_call_of_a_handler_on_the_same_line() {
+    let project = Project::with_tasks("\n    - import_role: {name: shop}");
+    project.write("roles/shop/tasks/main.yaml", "- {copy: {dest: out, content: x}, notify: load}");
+    project.write("roles/shop/handlers/main.yaml", "- {name: load, command: cp out loaded}");
+    project.run(0, "plan --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!(read(&project, "loaded"), "x");
+}
+
+#[test]
 fn arguments_that_change_during_the_apply_are_refused() {
     // The plan takes this command for one that changes nothing.
     let switch = "

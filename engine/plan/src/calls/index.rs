@@ -37,8 +37,11 @@ impl CallIndex {
     /// Calls that differ in what is unknown are compared when they run.
     pub(crate) fn changed_tasks<'n>(&self, new: &'n CallIndex, host: &str) -> Vec<&'n str> {
         let has_changed = |(path, calls): &(&String, &Vec<Arc<ReviewedCall>>)| {
-            let saved = TaskCalls::new(self.of_task(host, path).iter());
-            calls.iter().any(|call| saved.contradicts(call))
+            [false, true].into_iter().any(|is_handler| {
+                let is_its_call = |call: &&Arc<ReviewedCall>| call.is_handler == is_handler;
+                let saved = TaskCalls::new(self.of_task(host, path).iter().filter(is_its_call));
+                calls.iter().filter(is_its_call).any(|call| saved.contradicts(call))
+            })
         };
         let tasks = new.0.get(host).into_iter().flatten();
         let mut paths: Vec<&str> = tasks.filter(has_changed).map(|(path, _)| &**path).collect();

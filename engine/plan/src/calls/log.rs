@@ -1,6 +1,6 @@
 //! Collects the calls of a run that is being planned.
 
-use super::{Call, Grant, HostCalls, ReviewedCall};
+use super::{Call, Caller, Grant, HostCalls, ReviewedCall};
 use crate::fingerprint::Fingerprinter;
 use indexmap::IndexMap;
 use language::locks::lock;
@@ -41,12 +41,19 @@ impl CallLog {
         !self.is_strict && lock(&self.disturbed_machines).contains(machine)
     }
 
-    /// Records a call of the task at `path` for a host. With `is_binding`, the task may change
+    /// Records a task's call for a host. With `is_binding`, the task may change
     /// nothing through a call that is not recorded.
-    pub fn record(&self, path: &str, host: &str, call: &Call, grant: Grant, is_binding: bool) {
+    pub fn record(
+        &self,
+        caller: Caller<'_>,
+        host: &str,
+        call: &Call,
+        grant: Grant,
+        is_binding: bool,
+    ) {
         lock(&self.grants).insert(grant);
         if let Some(fingerprinter) = &self.fingerprinter {
-            let reviewed = call.to_reviewed(path, grant, is_binding, fingerprinter);
+            let reviewed = call.to_reviewed(caller, grant, is_binding, fingerprinter);
             lock(&self.calls).entry(reviewed).or_default().insert(host.to_owned());
         }
     }

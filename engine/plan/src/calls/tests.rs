@@ -27,7 +27,7 @@ fn fingerprinter(clone: &str) -> Arc<Fingerprinter> {
 /// Returns the calls as a plan file holds them.
 fn saved(planned: &Call) -> String {
     let log = CallLog::new(Some(fingerprinter("/clone/a")), false);
-    log.record("1/2", "web", planned, Grant::Arguments, false);
+    log.record(Caller { path: "1/2", is_handler: false }, "web", planned, Grant::Arguments, false);
     serde_json::to_string(&log.take()).unwrap()
 }
 

@@ -234,7 +234,9 @@ impl Guard {
             rows.into_iter(),
             &unreported,
             &state.unapplied_changes,
-            TaskCalls::new(calls.filter(|call| call.grant <= highest)),
+            TaskCalls::new(
+                calls.filter(|call| call.is_handler == task.handler && call.grant <= highest),
+            ),
             Vintage::of(self.unreported.is_some(), self.calls.is_some()),
         )
     }

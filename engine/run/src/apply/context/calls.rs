@@ -7,7 +7,7 @@ use crate::apply::outcome::{PlannedCall, TaskOutcome};
 use crate::vars::HostScope;
 use language::diagnostic::Kind as ErrorKind;
 use language::unstable::url_passwords;
-use plan::calls::{Call, CallLog, Grant};
+use plan::calls::{Call, CallLog, Caller, Grant};
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::{Action, Change};
@@ -181,7 +181,7 @@ impl TaskContext<'_> {
             } else {
                 continue;
             };
-            log.record(&self.task_info.path, self.host, call, grant, is_binding);
+            log.record(Caller::of(&self.task_info), self.host, call, grant, is_binding);
         }
         if disturbs {
             mark_disturbed();

@@ -12,7 +12,7 @@ use crate::vars::prediction::without_executing;
 use language::locks::read;
 use language::template::Condition;
 use language::yaml::Node;
-use plan::calls::Grant;
+use plan::calls::{Caller, Grant};
 use plan::event::Status;
 use playbook::short_name;
 use protocol::value::Value;
@@ -54,7 +54,13 @@ impl TaskContext<'_> {
                 }
                 let call = calls::capture(|| self.describe_call(&scope, module));
                 if let Some(call) = call.filter(|call| call.is_known_except(&[])) {
-                    log.record(&self.task_info.path, self.host, &call, Grant::IfReached, false);
+                    log.record(
+                        Caller::of(&self.task_info),
+                        self.host,
+                        &call,
+                        Grant::IfReached,
+                        false,
+                    );
                 }
             }
         });

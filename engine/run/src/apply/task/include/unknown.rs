@@ -13,7 +13,7 @@ use crate::vars::prediction::without_executing;
 use crate::vars::{HostScope, RoleInstance, UncertainNames};
 use language::locks::{read, write};
 use language::template::Condition;
-use plan::calls::{Call, Grant};
+use plan::calls::{Call, Caller, Grant};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -58,7 +58,7 @@ fn allow_unlisted_tasks(ctx: &TaskContext<'_>) {
     log.mark_disturbed(ctx.host);
     if log.grants_declared_state(ctx.host) {
         let call = Call::new(&ctx.task.action.module, Value::Null, Value::Null);
-        log.record(&ctx.task_info.path, ctx.host, &call, Grant::UnlistedTasks, false);
+        log.record(Caller::of(&ctx.task_info), ctx.host, &call, Grant::UnlistedTasks, false);
     }
 }
 
