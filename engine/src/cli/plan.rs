@@ -53,6 +53,9 @@ pub(super) struct Plan {
     /// Separate the changes that the work tree makes to this git revision from drift
     #[arg(long, value_name = "REVISION")]
     base: Option<String>,
+    /// Like `--base`, with the commit that the hosts were last applied from
+    #[arg(long, conflicts_with = "base")]
+    base_last_applied: bool,
     /// Save facts and the results of read-only tasks, without secrets, for `engine diff --snapshot`
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
@@ -199,7 +202,7 @@ impl Plan {
             .iter()
             .for_each(|fingerprinter| session.set_fingerprinter(fingerprinter.clone()));
         let grant_log = fingerprinter.is_none().then(|| session.log_grants());
-        let recorder = (self.record.is_some() || revisions.is_some())
+        let recorder = (self.record.is_some() || revisions.is_some() || self.base_last_applied)
             .then(|| session.enable_snapshot_recording());
         let ((plan, annotations), run) = run_plan(&session, &self.profile, |plan, extras| {
             let mut command = saved::recorded_command(
@@ -226,6 +229,11 @@ impl Plan {
                 snapshot.write(path)?;
                 eprint(&format!("Recorded {}.\n", escape::escape_single_line(&snapshot.summary())));
             }
+            let revisions = if self.base_last_applied {
+                last_applied_revisions(&extras.commits).map_err(warn_drift_is_not_separated).ok()
+            } else {
+                revisions
+            };
             if let Some(revisions) = &revisions {
                 let request = EvaluationRequest::new(
                     &self.hosts,
@@ -239,11 +247,7 @@ impl Plan {
                         comparison.mark_drift(&saved.plan, &mut annotations);
                         annotations.base = Some(revisions.base());
                     }
-                    Err(errors) => errors.into_iter().for_each(|error| {
-                        let warning =
-                            error.note("drift is not separated from the commit's changes");
-                        eprint(&warning.render_warning(Paint::stderr().colour));
-                    }),
+                    Err(errors) => warn_drift_is_not_separated(errors),
                 }
             }
             self.rules.check(&session, &saved, &extras, &mut annotations)?;
@@ -275,6 +279,29 @@ impl Plan {
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
             code => code,
         })
+    }
+}
+
+/// Finds the commit that all hosts were last applied from.
+fn last_applied_revisions(commits: &Commits) -> Result<Revisions, Vec<Diagnostic>> {
+    let problem = match commits.last_applied.split_first() {
+        None => "no host has recorded the commit of an earlier apply",
+        Some((first, others)) if others.iter().any(|other| other.id != first.id) => {
+            "the hosts were last applied from different commits"
+        }
+        // A host supplies this text, and git would accept any revision expression.
+        Some((first, _)) if !first.id.bytes().all(|byte| byte.is_ascii_hexdigit()) => {
+            "the hosts have recorded an invalid commit"
+        }
+        Some((first, _)) => return Revisions::find(&first.id),
+    };
+    Err(vec![Diagnostic::input(problem)])
+}
+
+fn warn_drift_is_not_separated(errors: Vec<Diagnostic>) {
+    for error in errors {
+        let warning = error.note("drift is not separated from the commit's changes");
+        eprint(&warning.render_warning(Paint::stderr().colour));
     }
 }
 

@@ -159,3 +159,23 @@ fn a_service_has_the_name_that_its_alias_resolves_to() {
         ]
     );
 }
+
+#[test]
+fn the_changes_of_a_skipped_deployment_are_not_drift() {
+    let tasks = "
+    - copy: {dest: '{{ playbook_dir }}/.skipped', content: first}
+    - copy: {dest: '{{ playbook_dir }}/.drifted', content: same}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    let plan = "plan -i hosts.yaml --base-last-applied";
+    let output = project.run(0, plan);
+    assert!(output.contains("no host has recorded the commit"), "{output}");
+    project.run(0, "apply -i hosts.yaml --yes");
+    edit(&project, "site.yaml", "first", "second");
+    commit(&project);
+    project.write("README", "A later commit");
+    commit(&project);
+    project.write(".drifted", "edited");
+    let output = project.run(0, plan);
+    let (changes, drift) = output.split_once("Drift that").expect(&output);
+    assert!(changes.contains(".skipped") && drift.contains(".drifted"), "{output}");
+}
