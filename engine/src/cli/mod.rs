@@ -18,6 +18,7 @@ mod rules;
 mod saved;
 mod serve;
 mod setup;
+mod snapshot;
 mod terraform;
 mod test;
 mod undo;
@@ -64,6 +65,7 @@ struct Cli {
 enum Command {
     Plan(plan::Plan),
     Diff(diff::Diff),
+    Snapshot(snapshot::BuildSnapshot),
     Apply(apply::Apply),
     Undo(undo::Undo),
     Destroy(destroy::Destroy),
@@ -184,6 +186,7 @@ pub fn main() -> ExitCode {
     let outcome = match cli.command {
         Command::Plan(command) => command.run(),
         Command::Diff(command) => command.run(),
+        Command::Snapshot(command) => command.run(),
         Command::Evaluate => diff::evaluate(),
         Command::Apply(command) => command.run(),
         Command::Undo(command) => command.run(),

@@ -1,6 +1,7 @@
 //! `engine diff`: what it reports for two revisions.
 
 mod handlers;
+mod imported_snapshots;
 mod resources;
 mod safety;
 mod snapshots;

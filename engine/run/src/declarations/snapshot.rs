@@ -4,6 +4,7 @@
 //! is secret. Text is therefore recorded only from the modules that return metadata, and from programs
 //! that are asked for their version.
 
+mod import;
 mod versions;
 
 use indexmap::IndexMap;
@@ -51,6 +52,9 @@ const PUBLIC_ENVIRONMENT: [&str; 9] =
 
 /// The numbers that are recorded from any module.
 const STATUS_CODES: [&str; 2] = ["rc", "status"];
+
+/// Returns true if a string contains a secret.
+type SecretTest<'a> = &'a dyn Fn(&str) -> bool;
 
 /// A snapshot in the `engine-snapshot` format.
 #[derive(Debug, Serialize, Deserialize)]
@@ -127,6 +131,18 @@ fn seconds_since_epoch() -> u64 {
 }
 
 impl Snapshot {
+    /// Returns a snapshot without hosts, recorded now.
+    pub fn empty() -> Snapshot {
+        Snapshot {
+            format: FORMAT.into(),
+            version: VERSION,
+            recorded_at: plan::saved::now(),
+            recorded_at_seconds: seconds_since_epoch(),
+            contents: BTreeMap::new(),
+            hosts: IndexMap::new(),
+        }
+    }
+
     /// Reads a snapshot.
     ///
     /// # Errors
@@ -141,7 +157,11 @@ impl Snapshot {
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
         let invalid = |reason: String| {
             let error = Diagnostic::input(format!("`{}` is not a valid snapshot", path.display()));
-            Box::new(error.note(reason).hint("record one with `engine plan --record FILE`"))
+            Box::new(
+                error
+                    .note(reason)
+                    .hint("record one with `engine plan --record FILE` or `engine snapshot`"),
+            )
         };
         let head: Head = serde_json::from_slice(bytes).map_err(|e| invalid(e.to_string()))?;
         if head.format != FORMAT || head.version != VERSION {
@@ -274,28 +294,22 @@ impl SnapshotRecorder {
             let (source, groups) = (source.to_string_lossy().into(), inventory.groups_of(name));
             hosts.insert(name.clone(), RecordedHost { source, groups, ..RecordedHost::default() });
         }
+        let has_secret = |text: &str| !vault.secrets_in(text).is_empty();
         let mut contents = BTreeMap::new();
         for (host, results) in std::mem::take(&mut *lock(&self.results)) {
             for (observation, returns) in results {
                 *contents.entry(observation.module.clone()).or_default() += 1;
-                let returns = without_secrets(&returns.into(), false, vault);
+                let returns = without_secrets(&returns.into(), false, &has_secret);
                 let observation = RecordedResult { returns, ..observation };
                 hosts.entry(host.clone()).or_default().results.push(observation);
             }
         }
         for ((host, alias), unit) in std::mem::take(&mut *lock(&self.unit_aliases)) {
-            if vault.secrets_in(&alias).is_empty() && vault.secrets_in(&unit).is_empty() {
+            if !has_secret(&alias) && !has_secret(&unit) {
                 hosts.entry(host).or_default().unit_aliases.insert(alias, unit);
             }
         }
-        Snapshot {
-            format: FORMAT.into(),
-            version: VERSION,
-            recorded_at: plan::saved::now(),
-            recorded_at_seconds: seconds_since_epoch(),
-            contents,
-            hosts,
-        }
+        Snapshot { contents, hosts, ..Snapshot::empty() }
     }
 }
 
@@ -304,16 +318,16 @@ fn is_one_of(name: &Value, names: &[&str]) -> bool {
 }
 
 /// Converts a value to JSON, with everything that may be secret omitted.
-fn without_secrets(value: &Value, is_environment: bool, vault: &Vault) -> Json {
+fn without_secrets(value: &Value, is_environment: bool, has_secret: SecretTest<'_>) -> Json {
     let is_secret = |value: &Value| match value {
         Value::Secret(_) | Value::Unknown(_) => true,
         // `$6$…` is a password hash, which some systems keep in /etc/passwd.
-        Value::Str(text) => text.starts_with('$') || !vault.secrets_in(text).is_empty(),
+        Value::Str(text) => text.starts_with('$') || has_secret(text),
         _ => false,
     };
     match value {
         Value::List(items) => {
-            items.iter().map(|item| without_secrets(item, false, vault)).collect()
+            items.iter().map(|item| without_secrets(item, false, has_secret)).collect()
         }
         Value::Map(entries) if !entries.keys().any(is_secret) => {
             let entry = |(name, item): (&Value, &Value)| {
@@ -322,7 +336,7 @@ fn without_secrets(value: &Value, is_environment: bool, vault: &Vault) -> Json {
                 let item = if is_omitted {
                     OMITTED.into()
                 } else {
-                    without_secrets(item, is_one_of(name, &["ansible_env"]), vault)
+                    without_secrets(item, is_one_of(name, &["ansible_env"]), has_secret)
                 };
                 (name.to_string(), item)
             };

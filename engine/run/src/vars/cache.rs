@@ -38,8 +38,18 @@ impl FactCache {
             return None;
         }
         let file: Json = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
-        let facts: Json = serde_json::from_str(file.get("__payload__")?.as_str()?).ok()?;
-        Value::from_json(&strip_type_tags(facts)).as_map().cloned()
+        parse_payload(file.get("__payload__")?)
+    }
+
+    /// Returns the host and the facts of a cache file, which may also be from Ansible 2.18 or earlier.
+    /// `key` is its name without `fact_caching_prefix`.
+    #[doc(hidden)]
+    pub fn parse_entry<'k>(key: &'k str, text: &str) -> Option<(&'k str, Map)> {
+        let file: Json = serde_json::from_str(text).ok()?;
+        match file.get("__payload__") {
+            Some(payload) => Some((key.strip_prefix(FORMAT_PREFIX)?, parse_payload(payload)?)),
+            None => Some((key, Value::from_json(&file).as_map()?.clone())),
+        }
     }
 
     /// Caches a host's facts. If that fails, they are gathered again next time.
@@ -79,6 +89,11 @@ fn write_atomically(directory: &Path, path: &Path, bytes: &[u8]) -> std::io::Res
     file.write_all(bytes)?;
     file.persist(path).map_err(|e| e.error)?;
     Ok(())
+}
+
+fn parse_payload(payload: &Json) -> Option<Map> {
+    let facts: Json = serde_json::from_str(payload.as_str()?).ok()?;
+    Value::from_json(&strip_type_tags(facts)).as_map().cloned()
 }
 
 /// Removes the type tags that Ansible adds to values.

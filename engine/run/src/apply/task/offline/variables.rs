@@ -4,16 +4,18 @@ use super::conditions::UnknownConditions;
 use super::{add_declaration, render_arguments_leniently, unknown_outcome};
 use crate::apply::action::include_vars;
 use crate::apply::context::TaskContext;
+use crate::apply::module::target::delegate_host;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
 use crate::apply::run::batch::instance::load_vars_files;
-use crate::declarations::{Collector, Declaration};
+use crate::declarations::{Collector, Declaration, Snapshot};
 use crate::explain::MISSING_FACT;
 use crate::vars::{HostScope, UncertainNames};
 use language::confinement::{self, IdentityBuilder};
 use language::template::{Binding, Scope};
 use language::yaml::Node;
 use plan::event::{Changed, Status};
+use playbook::controller_actions::{self, Trait};
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
@@ -255,11 +257,28 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
     add_declaration(ctx, scope, &UnknownConditions::of(ctx, scope, false), declaration);
 }
 
+/// Returns the facts that the snapshot has imported from a fact cache, if the task gathers the facts
+/// of its own host. The cache may hold only a subset of them.
+fn imported_facts(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Map> {
+    let recorded =
+        ctx.run.mode.collector()?.recorded_result(ctx.host, Snapshot::FACT_CACHE_QUERY)?;
+    let module = short_name(&ctx.task.action.module);
+    let gathers_facts =
+        module == "setup" || controller_actions::has_trait(module, Trait::GathersFacts);
+    if !gathers_facts || !matches!(delegate_host(ctx, scope), Ok(None)) {
+        return None;
+    }
+    recorded.returns().get("ansible_facts")?.as_map().cloned()
+}
+
 /// Stores the facts in a task's outcome, or marks them as unknown. Then loads the `vars_files` whose
 /// names depend on them.
 pub(super) fn store_outcome_facts(ctx: &TaskContext<'_>, scope: &HostScope, outcome: &TaskOutcome) {
     let fleet = &ctx.run.fleet;
     if outcome.status == Status::Unknown {
+        if let Some(facts) = imported_facts(ctx, scope) {
+            fleet.add_facts(ctx.host, &facts);
+        }
         let traits = modules::registry::traits(short_name(&ctx.task.action.module));
         let fact_variables =
             traits.fact_variables.iter().map(|name| UncertainNames::Set((*name).to_owned()));

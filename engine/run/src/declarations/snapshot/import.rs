@@ -1,0 +1,100 @@
+//! Adds the hosts and facts that Ansible has recorded to a snapshot.
+
+use super::{OMITTED, RecordedResult, SecretTest, Snapshot, without_secrets};
+use formats::calendar::CivilTime;
+use protocol::value::{Map, Value};
+use std::collections::HashSet;
+use std::time::Duration;
+
+/// The facts of `setup`, without `ansible_`. A cache also holds whatever `set_fact` and other modules
+/// have stored, including decrypted secrets, and their names may have the same prefix.
+const GATHERED_FACTS: &str = "\
+    all_ipv4_addresses all_ipv6_addresses apparmor architecture bios_date bios_vendor bios_version \
+    board_asset_tag board_name board_serial board_vendor board_version chassis_asset_tag \
+    chassis_serial chassis_vendor chassis_version date_time default_ipv4 default_ipv6 device_links \
+    devices distribution distribution_cpe_name distribution_file_parsed distribution_file_path \
+    distribution_file_variety distribution_major_version distribution_minor_version \
+    distribution_release distribution_version dns domain effective_group_id effective_user_id env \
+    fibre_channel_wwn fips flags form_factor fqdn hostname hostnqn interfaces is_chroot iscsi_iqn \
+    kernel kernel_version loadavg local locally_reachable_ips lsb lvm machine machine_id memfree_mb \
+    memory_mb memtotal_mb mounts nodename os_family pkg_mgr processor processor_cores \
+    processor_count processor_nproc processor_threads_per_core processor_vcpus product_name \
+    product_serial product_uuid product_version python python_version real_group_id real_user_id \
+    selinux selinux_python_present service_mgr ssh_host_key_dsa_public \
+    ssh_host_key_dsa_public_keytype ssh_host_key_ecdsa_public ssh_host_key_ecdsa_public_keytype \
+    ssh_host_key_ed25519_public ssh_host_key_ed25519_public_keytype ssh_host_key_rsa_public \
+    ssh_host_key_rsa_public_keytype swapfree_mb swaptotal_mb system system_capabilities \
+    system_capabilities_enforced system_vendor systemd uptime_seconds user_dir user_gecos user_gid \
+    user_id user_shell user_uid userspace_architecture userspace_bits virtualization_role \
+    virtualization_tech_guest virtualization_tech_host virtualization_type";
+
+impl Snapshot {
+    /// The query of imported facts. A cache does not say which arguments gathered them.
+    pub(crate) const FACT_CACHE_QUERY: &'static str = "fact-cache";
+
+    /// Adds a host of the dynamic inventory whose file name is `source`.
+    pub fn import_host(&mut self, name: String, source: &str, groups: Vec<String>) {
+        let host = self.hosts.entry(name).or_default();
+        if host.source.is_empty() {
+            source.clone_into(&mut host.source);
+        }
+        host.groups.extend(groups);
+        host.groups.sort();
+        host.groups.dedup();
+    }
+
+    /// Adds the gathered facts of a cache entry. The snapshot is as old as its oldest facts.
+    pub fn import_facts(
+        &mut self,
+        host: String,
+        cached: &Map,
+        gathered_at_seconds: u64,
+        has_secret: SecretTest<'_>,
+    ) {
+        // Each fact is filtered alone, because a secret such as `ansible` occurs in all their names.
+        let facts: serde_json::Map<String, serde_json::Value> = gathered_facts(cached, has_secret)
+            .map(|(name, value)| {
+                let value = if name == "ansible_local" && value.truthy() {
+                    OMITTED.into()
+                } else {
+                    without_secrets(value, name == "ansible_env", has_secret)
+                };
+                (name.to_owned(), value)
+            })
+            .collect();
+        self.hosts.entry(host).or_default().results.push(RecordedResult {
+            query: Snapshot::FACT_CACHE_QUERY.into(),
+            module: "setup".into(),
+            task: String::new(),
+            failed: false,
+            returns: serde_json::json!({"ansible_facts": facts}),
+            task_path: String::new(),
+        });
+        *self.contents.entry("setup".into()).or_default() += 1;
+        if gathered_at_seconds < self.recorded_at_seconds {
+            let CivilTime { year, month, day, hour, minute, second, .. } =
+                CivilTime::from_unix_time(Duration::from_secs(gathered_at_seconds), 0);
+            self.recorded_at =
+                format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z");
+            self.recorded_at_seconds = gathered_at_seconds;
+        }
+    }
+}
+
+/// Returns the entries that `setup` has gathered, which include one for each network interface.
+fn gathered_facts<'c>(
+    cached: &'c Map,
+    has_secret: SecretTest<'_>,
+) -> impl Iterator<Item = (&'c str, &'c Value)> + use<'c> {
+    let interfaces = cached.get("ansible_interfaces").and_then(Value::as_list).unwrap_or_default();
+    let interfaces = interfaces.iter().filter_map(Value::as_str).filter(|name| !has_secret(name));
+    let interfaces: HashSet<String> =
+        interfaces.map(|name| name.replace(['-', ':'], "_")).collect();
+    let fixed_names: HashSet<&str> = GATHERED_FACTS.split_whitespace().collect();
+    cached.iter().filter_map(move |(name, value)| {
+        let name = name.as_str()?;
+        let short_name = name.strip_prefix("ansible_")?;
+        let is_interface = interfaces.contains(short_name) && value.as_map().is_some();
+        (is_interface || fixed_names.contains(short_name)).then_some((name, value))
+    })
+}
