@@ -3,6 +3,7 @@
 
 use crate::PlannedResult;
 use crate::calls::{Grant, HostCalls};
+use crate::review::Review;
 use crate::rules::{ChangeClass, Verdict};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -46,6 +47,10 @@ pub struct Annotations {
     /// The snapshot that a diff took its facts from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Snapshot>,
+    /// What a diff found besides the changes to resources.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub review: Option<Review>,
     /// The changes that the base revision would make too.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     drift: BTreeSet<Position>,

@@ -17,6 +17,7 @@ pub mod fingerprint;
 mod hidden_metadata;
 mod loop_rows;
 mod record;
+pub mod review;
 pub mod rules;
 pub mod saved;
 pub mod staleness;

@@ -14,7 +14,7 @@ mod spool;
 pub use collector::Collector;
 pub(crate) use collector::FileContent;
 pub(crate) use compare::{BECOME_USER, describe_unknown_inputs};
-pub use compare::{Comparison, compare};
+pub use compare::{Comparison, Effect, Effects, compare};
 use language::confinement::{Identity, IdentityBuilder};
 pub use preflight::Preflight;
 use protocol::change::Action;
@@ -87,6 +87,8 @@ pub(crate) struct Attribute {
     /// Identifies the value if `display_value` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
+    /// The displayed items, if the value is a list.
+    pub(crate) items: Vec<String>,
     /// True if no part of the value is known.
     pub(crate) is_wholly_unknown: bool,
     /// True if reports omit the value, for example because of `diff: false`.
@@ -108,7 +110,17 @@ impl Attribute {
     }
 }
 
-/// Where a declaration comes from. This is not compared, so tasks can be renamed and moved.
+/// The value of a keyword or variable that decides how tasks run.
+#[derive(Debug, Clone, Hash, Serialize, Deserialize)]
+pub(crate) struct Setting {
+    pub(crate) shown: String,
+    pub(crate) digest: String,
+}
+
+/// Settings by name.
+pub(crate) type Settings = BTreeMap<String, Setting>;
+
+/// Where a declaration comes from. This is not part of its identity, so tasks can be renamed and moved.
 #[derive(Debug, Clone, Default, Hash, Serialize, Deserialize)]
 pub(crate) struct Origin {
     /// The index among the run's plays.
@@ -121,6 +133,12 @@ pub(crate) struct Origin {
     pub(crate) handler: Option<usize>,
     /// The numbers of the play's handlers that the task notifies.
     pub(crate) notifies: Vec<usize>,
+    /// The file that contains the play.
+    pub(crate) playbook: String,
+    /// The template or file that the task copies.
+    pub(crate) source: Option<String>,
+    pub(crate) task_settings: Settings,
+    pub(crate) play_settings: Settings,
 }
 
 impl Declaration {

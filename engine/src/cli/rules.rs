@@ -9,6 +9,7 @@ use inventory::{Inventory, PlaybookVars};
 use language::diagnostic::Diagnostic;
 use plan::Plan;
 use plan::annotations::Annotations;
+use plan::review::Review;
 use plan::rules::{ChangeClass, check_class, check_protection};
 use plan::saved::{Extras, SavedPlan};
 use protocol::protection::Protection;
@@ -80,7 +81,15 @@ impl RuleOptions {
         for class in &self.fail_on {
             if !annotations.fail_on.contains(class) {
                 annotations.fail_on.push(*class);
-                annotations.verdicts.push(check_class(&saved.plan, unreported, *class));
+                let mut verdict = check_class(&saved.plan, unreported, *class);
+                let review = annotations.review.iter().filter(|_| *class == ChangeClass::Unknown);
+                for file in review.flat_map(Review::unevaluated_files) {
+                    verdict.passed = false;
+                    verdict
+                        .messages
+                        .push(format!("{} may have effects that are not shown", file.path));
+                }
+                annotations.verdicts.push(verdict);
             }
         }
         if !self.policy.is_empty() {

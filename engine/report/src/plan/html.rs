@@ -54,6 +54,7 @@ impl Page<'_> {
         let certainty_summary = outline
             .certainty
             .summarize(|task| format!("{} ({})", task.name, task.location))
+            .filter(|_| !overview.annotations.is_diff)
             .map(|(certainty_summary, causes)| {
                 let items: String =
                     causes.iter().map(|line| format!("<li>{}</li>", escape_html(line))).collect();

@@ -6,6 +6,7 @@
 
 use super::outline::{self, format_machines};
 use super::overview::Overview;
+use super::review::{self, List, Prominence};
 use plan::event::Status;
 use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedResult, UndeclaredResources};
@@ -53,11 +54,32 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
     if overview.annotations.is_diff && !plan.left.is_empty() {
         write_undeclared(&mut out, &plan.left);
     }
+    for list in overview.annotations.review.iter().flat_map(review::lists) {
+        write_review_list(&mut out, &list);
+    }
     if !verdicts.is_empty() {
         write_verdicts(&mut out, verdicts);
     }
     out.push_str("</testsuites>\n");
     out
+}
+
+/// Writes one of a diff's lists as a suite. New mistakes are failures.
+fn write_review_list(out: &mut String, list: &List) {
+    let (suite, tests) = (list.title, list.items.len());
+    let failures = if list.prominence == Prominence::Leading { tests } else { 0 };
+    let _ = writeln!(
+        out,
+        "  <testsuite name=\"{suite}\" tests=\"{tests}\" failures=\"{failures}\" skipped=\"0\">"
+    );
+    for item in &list.items {
+        let name = escape_xml(&item.line(str::to_owned, str::to_owned));
+        let body =
+            if failures > 0 { format!("<failure message=\"{name}\"/>") } else { String::new() };
+        let _ =
+            writeln!(out, "    <testcase name=\"{name}\" classname=\"{suite}\">{body}</testcase>");
+    }
+    out.push_str("  </testsuite>\n");
 }
 
 fn write_undeclared(out: &mut String, undeclared: &[UndeclaredResources]) {

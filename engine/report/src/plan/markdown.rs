@@ -8,6 +8,7 @@ use super::new_content::{NewContent, ShownContents};
 use super::outline::{self, Entry, Group, Outline, Reason, RenderedPart, TaskLabel, TaskSummary};
 use super::overview::Overview;
 use super::rendered::{Block, Rendered};
+use super::review::Prominence;
 use super::text::format_hosts_abbreviated;
 use super::unreported;
 use crate::similar_messages::HOSTNAME_PLACEHOLDER;
@@ -52,6 +53,7 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     let blocks = [
         fit::join_items(&notes, block_budget),
         render_unchanged(&overview.exclude_hosts_with_undeclared(unchanged_hosts), block_budget),
+        head::render_review(overview, Prominence::Footnote, block_budget / 2),
         unreported::render_markdown(
             overview.unreported(),
             overview.plan.hosts().len(),

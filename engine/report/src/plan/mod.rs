@@ -13,6 +13,7 @@ pub(crate) mod outline;
 pub mod overview;
 mod rendered;
 mod resource;
+mod review;
 pub(crate) mod rolling_update;
 pub mod text;
 pub mod unreported;

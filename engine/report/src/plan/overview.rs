@@ -1,9 +1,11 @@
 //! What a report says about a plan as a whole: its origin, and its counts per host group.
 
-use super::text::summary;
+use super::review::{self, List, Prominence};
+use super::text::{summary, summary_counts};
 use crate::similar_messages::normalize_for_grouping;
 use indexmap::{IndexMap, IndexSet};
 use plan::annotations::Annotations;
+use plan::review::FileStatus;
 use plan::saved::{Extras, PlanOptions, SavedPlan};
 use plan::unreported::Unreported;
 use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
@@ -74,21 +76,29 @@ impl<'a> Overview<'a> {
         Overview { plan, annotations: &NO_ANNOTATIONS, origin: None }
     }
 
-    /// Returns the one-line summary. For `engine diff`, it also counts the resources that are no
-    /// longer declared (`plan.left`).
+    /// Returns the one-line summary. A diff has "no changes" only if no changed file may have effects.
     pub(crate) fn title(&self) -> String {
-        let title = summary(self.plan);
         if !self.annotations.is_diff {
-            return title;
+            return summary(self.plan);
         }
-        let title = title.replacen("Plan:", "Diff:", 1);
-        match self.plan.left.iter().map(|undeclared| undeclared.resources.len()).sum::<usize>() {
-            0 => title,
-            count => {
-                let start = title.trim_end_matches('.').trim_end_matches(", no changes");
-                format!("{start}, {count} no longer declared.")
-            }
+        let mut counts = summary_counts(self.plan);
+        let undeclared: usize = self.plan.left.iter().map(|left| left.resources.len()).sum();
+        counts.extend((undeclared > 0).then(|| format!("{undeclared} no longer declared")));
+        counts.extend(self.annotations.review.iter().flat_map(review::title_counts));
+        if counts.is_empty() {
+            let files = self.annotations.review.iter().flat_map(|review| &review.files);
+            counts.push(match files.filter(|file| file.status == FileStatus::HasEffects).count() {
+                0 => "no changes".to_owned(),
+                count => format!("{} with effects", pluralize(count, "file")),
+            });
         }
+        format!("Diff: {}, {}.", pluralize(self.plan.hosts().len(), "host"), counts.join(", "))
+    }
+
+    /// Returns the lists of a diff that belong in one part of the report.
+    pub(super) fn review_lists(&self, prominence: Prominence) -> Vec<List> {
+        let lists = self.annotations.review.iter().flat_map(review::lists);
+        lists.filter(|list| list.prominence == prominence).collect()
     }
 
     /// Returns the labels and values that say what was planned. They are not escaped.
@@ -106,10 +116,12 @@ impl<'a> Overview<'a> {
         let mut entries =
             vec![("Commit", commits.commit.as_ref().map(ToString::to_string).unwrap_or_default())];
         entries.extend(self.comparison_sources());
+        entries.push(("Last applied", applied.join(", ")));
+        if self.annotations.review.as_ref().is_none_or(|review| review.scopes.is_empty()) {
+            entries.push(("Inventory", command.inventory.join(", ")));
+            entries.push(("Playbook", playbooks.join(", ")));
+        }
         entries.extend([
-            ("Last applied", applied.join(", ")),
-            ("Inventory", command.inventory.join(", ")),
-            ("Playbook", playbooks.join(", ")),
             ("Limit", limits.join(", ")),
             ("Tags", command.tags.join(", ")),
             ("Skipped tags", command.skip_tags.join(", ")),
@@ -118,7 +130,7 @@ impl<'a> Overview<'a> {
         entries
     }
 
-    /// Returns the labels and values of the base revision and the snapshot, if there are any.
+    /// Returns the labels and values of the base revision, the snapshot and what a diff chose.
     pub(crate) fn comparison_sources(&self) -> Vec<(&'static str, String)> {
         let mut entries = Vec::new();
         if let Some(base) = &self.annotations.base {
@@ -135,6 +147,7 @@ impl<'a> Overview<'a> {
         } else if self.annotations.is_diff {
             entries.push(("Snapshot", "none, so facts are unknown".into()));
         }
+        entries.extend(self.annotations.review.iter().flat_map(review::scope_details));
         entries
     }
 
@@ -220,12 +233,20 @@ impl<'a> Overview<'a> {
     }
 
     /// Filters the list of hosts without changes, removing those that have resources that are no
-    /// longer declared.
+    /// longer declared, or changed settings. No host remains if a diff is incomplete.
     pub(crate) fn exclude_hosts_with_undeclared<'h>(
         &self,
         mut hosts: Vec<&'h str>,
     ) -> Vec<&'h str> {
-        let listed: IndexSet<&str> = self.undeclared_by_hosts().into_keys().flatten().collect();
+        let mut listed: IndexSet<&str> = self.undeclared_by_hosts().into_keys().flatten().collect();
+        if let Some(review) = &self.annotations.review {
+            if review.unevaluated_files().next().is_some() || !review.new_problems.is_empty() {
+                return Vec::new();
+            }
+            listed.extend(
+                review.settings.iter().flat_map(|setting| &setting.hosts).map(String::as_str),
+            );
+        }
         hosts.retain(|host| !listed.contains(*host));
         hosts
     }

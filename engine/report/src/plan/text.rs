@@ -7,6 +7,7 @@ use super::outline::{Entry, Group, Outline, TaskLabel, TaskSummary};
 use super::overview::{Overview, UNDECLARED_HEADING};
 use super::rendered::Rendered;
 use super::resource::{self, ResourceLine};
+use super::review::Prominence;
 use super::rolling_update::Rollout;
 use super::wrapping::WrappedLine;
 use super::{outline, rolling_update};
@@ -86,7 +87,10 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
 fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -> String {
     let (plan, paint) = (overview.plan, style.paint);
     let outline = Outline::of(plan);
-    let mut out = render_changes(overview, &outline, style, long_files);
+    let mut out = render_review(overview, Prominence::Leading, paint)
+        + &render_changes(overview, &outline, style, long_files)
+        + &render_review(overview, Prominence::Normal, paint)
+        + &render_review(overview, Prominence::Footnote, paint);
     for rollout in rolling_update::find_rollouts(plan) {
         write_prose(&mut out, &paint.bold(&escape::escape_single_line(&rollout.title())));
         let Rollout { waves, stop_rule, .. } = rollout;
@@ -109,6 +113,7 @@ fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -
     }
     if let Some((certainty_summary, causes)) =
         outline.certainty.summarize(|task| format!("`{}` ({})", task.name, task.location))
+        && !overview.annotations.is_diff
     {
         write_prose(&mut out, &certainty_summary);
         for line in causes {
@@ -119,6 +124,24 @@ fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -
     }
     for (label, value) in overview.comparison_sources() {
         let _ = writeln!(out, "{label}: {}.", escape::escape_single_line(&value));
+    }
+    out
+}
+
+/// Renders some of a diff's lists, each followed by a blank line.
+fn render_review(overview: &Overview<'_>, prominence: Prominence, paint: Paint) -> String {
+    let mut out = String::new();
+    let colour = if prominence == Prominence::Leading { Paint::red } else { Paint::bold };
+    for list in overview.review_lists(prominence) {
+        write_prose(&mut out, &colour(paint, &format!("{}:", list.title)));
+        for item in &list.items {
+            let line = item.line(str::to_owned, str::to_owned);
+            write_prose(&mut out, &format!("  {}", escape::escape_single_line(&line)));
+            for line in &item.details {
+                let _ = writeln!(out, "      {}", escape::escape_single_line(line));
+            }
+        }
+        out.push('\n');
     }
     out
 }
@@ -258,6 +281,16 @@ pub(crate) fn format_hosts_abbreviated(hosts: &[&str]) -> String {
 
 /// Returns a one-line summary of the plan.
 pub fn summary(plan: &Plan) -> String {
+    let (hosts, counts) = (pluralize(plan.hosts().len(), "host"), summary_counts(plan));
+    if counts.is_empty() {
+        format!("Plan: {hosts}, no changes.")
+    } else {
+        format!("Plan: {hosts}, {}.", counts.join(", "))
+    }
+}
+
+/// Returns the counts that are not zero, such as `2 to create`.
+pub(super) fn summary_counts(plan: &Plan) -> Vec<String> {
     let totals = plan.totals();
     // Package dependencies are counted separately, since they are not listed.
     let changes = plan
@@ -270,8 +303,6 @@ pub fn summary(plan: &Plan) -> String {
         .flat_map(|row| &row.changes)
         .filter(|change| change.needed && change.action == Action::Create)
         .count();
-    let hosts = plan.hosts().len();
-    let hosts = pluralize(hosts, "host");
     let parts = [
         (totals.create - dependency_count, "to create"),
         (
@@ -285,12 +316,7 @@ pub fn summary(plan: &Plan) -> String {
         (totals.failed, "failed"),
         (totals.unreachable, "unreachable"),
     ];
-    let parts: Vec<String> =
-        parts.iter().filter(|(n, _)| *n > 0).map(|(n, label)| format!("{n} {label}")).collect();
-    match parts.is_empty() {
-        true => format!("Plan: {hosts}, no changes."),
-        false => format!("Plan: {hosts}, {}.", parts.join(", ")),
-    }
+    parts.iter().filter(|(n, _)| *n > 0).map(|(n, label)| format!("{n} {label}")).collect()
 }
 
 /// Writes a task's changes on one host.

@@ -1,7 +1,7 @@
 //! Receives the declarations of an offline run, and answers its queries from a snapshot.
 
 use super::spool::{self, Index};
-use super::{Declaration, Preflight, RecordedResult, Snapshot};
+use super::{Declaration, Preflight, RecordedResult, Settings, Snapshot};
 use language::confinement::Identity;
 use language::locks::lock;
 use protocol::model::text::Text;
@@ -111,6 +111,11 @@ impl Collector {
         state.recurring_handlers.clear();
     }
 
+    /// Records a host's connection variables, unless an earlier play has.
+    pub(crate) fn set_host_settings(&self, host: &str, settings: Settings) {
+        lock(&self.state).index.host_settings.entry(host.to_owned()).or_insert(settings);
+    }
+
     /// Records that every apply may trigger these handlers on a host.
     pub(crate) fn add_recurring_handlers(&self, host: &str, handlers: Vec<usize>) {
         let handlers = handlers.into_iter().map(|number| (host.to_owned(), number));
@@ -146,6 +151,7 @@ impl Collector {
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
         let number = *state.lines.entry(line_key).or_insert(next);
         if number == next && state.write_result.is_ok() {
+            state.index.sources.extend(declaration.origin.source.clone());
             state.write_result = spool::write_declaration(&mut state.out, &declaration, digest);
         }
         match state.index.hosts.get_mut(host) {

@@ -1,18 +1,22 @@
 //! Compares the declarations of two revisions, and presents the result as a plan.
 
+mod effects;
 mod host;
 mod resource;
+mod settings;
 
 use super::spool::Reader;
-use super::{Category, Declaration};
+use super::{Category, Declaration, Origin};
+pub use effects::{Effect, Effects};
 use indexmap::{IndexMap, IndexSet};
 use plan::event::{Changed, Status};
+use plan::review::SettingChange;
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
 use protocol::change::Action;
 use protocol::model::resource::ResourceId;
 pub(crate) use resource::{BECOME_USER, describe_unknown_inputs};
 use resource::{Certainty, Difference};
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fs::File;
 use std::io;
 
@@ -22,6 +26,14 @@ use std::io;
 pub struct Comparison {
     /// The differences as changes. What is no longer declared is listed in [`Plan::left`].
     pub plan: Plan,
+    /// The changes to how tasks run.
+    pub settings: Vec<SettingChange>,
+    /// Where the differences come from.
+    pub effects: Effects,
+    /// The templates and files that the tasks of either revision copy.
+    pub sources: BTreeSet<String>,
+    /// The digests of the unknown inputs on which the differences depend.
+    pub unknown_inputs: BTreeSet<String>,
     /// The hosts for which an input has changed whose effects cannot be evaluated.
     pub(super) uncertain_hosts: HashSet<String>,
     /// The resources in [`Plan::left`], by host.
@@ -42,11 +54,17 @@ struct TaskKey {
 
 /// Compares the files that two [`Collector`](super::Collector)s have written, from their current
 /// positions. `directories` holds the directory in which both revisions were evaluated, and the
-/// directory to show instead.
+/// directory to show instead. `is_broken` returns true for a playbook that the new revision loads
+/// only in part, so that its missing resources are not reported as no longer declared.
 ///
 /// # Errors
 /// Fails if a file cannot be read.
-pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<Comparison> {
+pub fn compare(
+    base: File,
+    head: File,
+    directories: (&str, &str),
+    is_broken: impl Fn(&str) -> bool,
+) -> io::Result<Comparison> {
     let (mut base, mut head) = (Reader::open(base, directories)?, Reader::open(head, directories)?);
     let mut comparison = Comparison::default();
     let play = |(name, hosts): &(String, Vec<String>)| PlannedPlay {
@@ -64,9 +82,19 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
     }
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
     let mut warnings = IndexSet::new();
+    let mut settings = settings::SettingChanges::default();
     for host in &hosts {
-        let host::HostComparison { differences, removed, untriggered_handlers } =
+        let host::HostComparison { mut differences, mut removed, untriggered_handlers } =
             host::compare(host, &mut base, &mut head)?;
+        removed.retain(|old| !is_broken(&old.origin.playbook));
+        remove_repeats(&mut differences);
+        let changed = differences.iter().chain(&untriggered_handlers);
+        let changed = changed.map(|difference| Effect::of(&difference.declaration));
+        let undeclared = removed.iter().map(|old| Effect { failure: None, ..Effect::of(old) });
+        for effect in changed.chain(undeclared) {
+            comparison.effects.entry(effect).or_default().insert(host.clone());
+        }
+        settings.add_host(host, &mut base, &mut head, &mut comparison.effects)?;
         for handler in untriggered_handlers {
             warnings.insert(describe_untriggered_handler(&handler));
             comparison
@@ -76,6 +104,10 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
         for difference in differences {
             if difference.declaration.category == Category::Opaque {
                 comparison.uncertain_hosts.insert(host.clone());
+            }
+            if difference.certainty != Certainty::Known {
+                let Declaration { unknown_inputs, conditions, .. } = &*difference.declaration;
+                comparison.unknown_inputs.extend(unknown_inputs.keys().chain(conditions).cloned());
             }
             add_difference(&mut tasks, host, difference);
         }
@@ -95,7 +127,19 @@ pub fn compare(base: File, head: File, directories: (&str, &str)) -> io::Result<
     }
     comparison.plan.plays = plays;
     comparison.plan.warnings = warnings.into_iter().collect();
+    comparison.settings = settings.finish();
+    comparison.sources = &base.index.sources | &head.index.sources;
     Ok(comparison)
+}
+
+/// Removes the differences that an earlier playbook makes on the same host, with the same task.
+fn remove_repeats(differences: &mut Vec<Difference>) {
+    let mut first_playbooks = HashMap::new();
+    differences.retain(|Difference { declaration, certainty, .. }| {
+        let (origin, digest) = (&declaration.origin, declaration.identity().digest().to_owned());
+        let first = first_playbooks.entry((origin.task.clone(), digest, certainty.clone()));
+        *first.or_insert_with(|| origin.playbook.clone()) == origin.playbook
+    });
 }
 
 /// Adds a host's difference to the planned task that it belongs to, creating that task if needed.
@@ -191,10 +235,33 @@ impl Comparison {
         }
     }
 
+    /// Reports a changed task that was skipped on a guess, and may therefore run on these hosts.
+    pub fn add_unevaluated_task(
+        &mut self,
+        name: &str,
+        location: &str,
+        hosts: &BTreeSet<String>,
+        reason: &str,
+    ) {
+        let row = empty_row(&Certainty::Unknown(reason.to_owned()));
+        let mut task = empty_task(name, "task", location);
+        task.hosts = hosts.iter().map(|host| (host.clone(), row.clone())).collect();
+        let origin = Origin { place: location.to_owned(), ..Origin::default() };
+        let failure = Some(format!("the task `{name}` was skipped on a guess"));
+        let effect = Effect { description: format!("task {name}"), failure, ..Effect::at(&origin) };
+        self.effects.insert(effect, hosts.clone());
+        self.uncertain_hosts.extend(hosts.iter().cloned());
+        if let Some(play) = self.plan.plays.last_mut() {
+            play.tasks.push(task);
+        }
+    }
+
     /// Returns true if the revisions differ, or may differ, in anything that they declare.
     pub fn has_differences(&self) -> bool {
         self.plan.totals().has_work()
             || !self.plan.left.is_empty()
+            // These two alter nothing in a full apply of this revision.
+            || self.settings.iter().any(|setting| !matches!(&*setting.name, "tags" | "notify"))
             || !self.untriggered_handlers.is_empty()
     }
 }

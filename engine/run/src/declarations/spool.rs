@@ -3,10 +3,10 @@
 //! Each distinct declaration is one line, so that only those which differ have to be loaded. The last
 //! line is the [`Index`].
 
-use super::{Category, Declaration};
+use super::{Category, Declaration, Settings};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};
@@ -22,6 +22,10 @@ pub(super) struct Index {
     pub(super) plays: Vec<(String, Vec<String>)>,
     /// The line numbers of each host's declarations, in order.
     pub(super) hosts: IndexMap<String, Vec<u32>>,
+    /// The connection variables of each host.
+    pub(super) host_settings: HashMap<String, Settings>,
+    /// The templates and files that tasks copy.
+    pub(super) sources: BTreeSet<String>,
 }
 
 /// The start of a line, which suffices to detect a difference.
@@ -32,6 +36,10 @@ pub(super) struct Header {
     pub(super) digest: u128,
     pub(super) category: Category,
     pub(super) is_handler: bool,
+    /// A hash of the task's name.
+    pub(super) task: u64,
+    /// A hash of the settings of the task and its play.
+    pub(super) settings: u64,
     offset: u64,
 }
 
@@ -46,9 +54,11 @@ pub(super) fn write_declaration(
     declaration: &Declaration,
     digest: u128,
 ) -> io::Result<()> {
-    let is_handler = declaration.origin.handler.is_some();
-    let header =
-        (hash_of((&declaration.key, is_handler)), digest, declaration.category, is_handler);
+    let origin = &declaration.origin;
+    let is_handler = origin.handler.is_some();
+    let key = hash_of((&declaration.key, is_handler));
+    let settings = hash_of((&origin.task_settings, &origin.play_settings));
+    let header = (key, digest, declaration.category, is_handler, hash_of(&origin.task), settings);
     serde_json::to_writer(&mut *out, &header)?;
     out.write_all(b"\t")?;
     serde_json::to_writer(&mut *out, declaration)?;
@@ -73,24 +83,25 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn open(mut file: File, (evaluated, shown): (&str, &str)) -> io::Result<Reader> {
-        let mut offset = file.stream_position()?;
-        let mut file = BufReader::new(file);
-        let (mut headers, mut index, mut line) = (Vec::new(), Index::default(), String::new());
-        while file.read_line(&mut line)? > 0 {
-            if let Some((header, _)) = line.split_once('\t') {
-                let (key, digest, category, is_handler) = serde_json::from_str(header)?;
-                headers.push(Header { key, digest, category, is_handler, offset });
-            } else {
-                index = serde_json::from_str(&line)?;
-            }
-            offset += line.len() as u64;
-            line.clear();
-        }
         let escaped = |text: &str| {
             let quoted = serde_json::Value::from(text).to_string();
             quoted[1..quoted.len() - 1].to_owned()
         };
         let directories = (escaped(evaluated), escaped(shown));
+        let mut offset = file.stream_position()?;
+        let mut file = BufReader::new(file);
+        let (mut headers, mut index, mut line) = (Vec::new(), Index::default(), String::new());
+        while file.read_line(&mut line)? > 0 {
+            if let Some((header, _)) = line.split_once('\t') {
+                let (key, digest, category, is_handler, task, settings) =
+                    serde_json::from_str(header)?;
+                headers.push(Header { key, digest, category, is_handler, task, settings, offset });
+            } else {
+                index = serde_json::from_str(&line.replace(&directories.0, &directories.1))?;
+            }
+            offset += line.len() as u64;
+            line.clear();
+        }
         Ok(Reader { file, index, headers, directories, cache: HashMap::new(), cached_bytes: 0 })
     }
 

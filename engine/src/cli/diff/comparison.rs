@@ -153,7 +153,8 @@ impl Revisions {
             .map_or_else(tempfile::tempfile, |old| Ok(old.declarations))
             .map_err(system_error)?;
         let directories = (&*project.to_string_lossy(), &*self.root().to_string_lossy());
-        let mut comparison = compare(old, new.declarations, directories).map_err(system_error)?;
+        let mut comparison =
+            compare(old, new.declarations, directories, |_| false).map_err(system_error)?;
         if !is_base_valid {
             let why = "it cannot be evaluated, so everything is shown as new";
             let warning = Diagnostic::input(format!("the base revision is not compared: {why}"));

@@ -3,6 +3,7 @@
 use crate::plan::destructive::{self, DestructiveChange};
 use crate::plan::outline::{Outline, TaskLabel, format_machines};
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
+use crate::plan::review::{Item, Prominence};
 use crate::plan::text::format_hosts_abbreviated;
 use std::fmt::Write;
 use terminal::escape::escape_html;
@@ -32,14 +33,35 @@ pub(super) fn render<'a>(overview: &Overview<'a>, outline: &Outline<'a>) -> Stri
     }
     let destructive: Vec<String> = destructive.iter().map(destructive_item).collect();
     [
+        render_review(overview, Prominence::Leading),
         render_origin(overview),
         group_table(overview),
         render_verdicts(overview),
         panel("failures", "Failures", true, &failures),
         panel("destructive", "Destructive changes", true, &destructive),
         panel("undeclared", UNDECLARED_HEADING, false, &undeclared),
+        render_review(overview, Prominence::Normal),
+        render_review(overview, Prominence::Footnote),
     ]
     .concat()
+}
+
+/// Renders some of a diff's lists.
+fn render_review(overview: &Overview<'_>, prominence: Prominence) -> String {
+    let render_item = |item: &Item| {
+        let mut line = item.line(|text| escape_html(text).to_string(), code);
+        if !item.details.is_empty() {
+            let _ =
+                write!(line, "<pre tabindex=\"0\">{}</pre>", escape_html(&item.details.join("\n")));
+        }
+        line
+    };
+    let mut out = String::new();
+    for list in overview.review_lists(prominence) {
+        let items: Vec<String> = list.items.iter().map(render_item).collect();
+        out.push_str(&panel(list.id, list.title, prominence == Prominence::Leading, &items));
+    }
+    out
 }
 
 /// Renders what was planned: the commit, inventory, playbooks, limits and tags.

@@ -4,6 +4,7 @@ use super::{fit, format_task_label};
 use crate::plan::destructive::{self, DestructiveChange};
 use crate::plan::outline::{Outline, format_machines};
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
+use crate::plan::review::{Item, Prominence};
 use crate::plan::text::format_hosts_abbreviated;
 use crate::plan::{leftovers, rolling_update};
 use plan::rules::Verdict;
@@ -26,11 +27,13 @@ pub(super) fn write<'a>(
 ) {
     let block_budget = max_bytes / 10;
     let blocks = [
+        render_review(overview, Prominence::Leading, block_budget),
         render_origin(overview),
         group_table(overview),
         render_verdicts(&overview.annotations.verdicts, block_budget),
         render_failures(overview, outline, block_budget),
         render_destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
+        render_review(overview, Prominence::Normal, block_budget / 2),
         render_undeclared(overview, max_bytes / 4),
         fit::join_items(&render_notes(overview, outline), block_budget),
     ];
@@ -39,6 +42,35 @@ pub(super) fn write<'a>(
             out.push_str(&block);
         }
     }
+}
+
+/// Renders some of a diff's lists, each in about `max_bytes`. Footnotes are collapsed.
+pub(super) fn render_review(
+    overview: &Overview<'_>,
+    prominence: Prominence,
+    max_bytes: usize,
+) -> String {
+    let render_item = |item: &Item| {
+        let line = item.line(
+            |text| super::format_message(&truncate_line(text)),
+            |text| code(&truncate_line(text)),
+        );
+        let details: Vec<String> = item.details.iter().map(|line| truncate_line(line)).collect();
+        let block =
+            if details.is_empty() { String::new() } else { fenced_block("", &details.join("\n")) };
+        format!("- {line}\n{block}")
+    };
+    let mut out = String::new();
+    for list in overview.review_lists(prominence) {
+        let items: Vec<String> = list.items.iter().map(render_item).collect();
+        if prominence == Prominence::Footnote {
+            let (title, items) = (list.title, fit::join_items(&items, max_bytes));
+            let _ = writeln!(out, "\n<details><summary>{title}</summary>\n\n{items}\n</details>");
+        } else {
+            out.push_str(&titled_list(list.title, &items, max_bytes));
+        }
+    }
+    out
 }
 
 /// Renders what was planned: the commit, inventory, playbooks, limits and tags.
@@ -173,7 +205,9 @@ fn render_notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     {
         notes.push(format!("\n{}\n", escape_inline(&message)));
     }
-    if let Some((certainty_summary, causes)) = outline.certainty.summarize(format_task_label) {
+    if let Some((certainty_summary, causes)) = outline.certainty.summarize(format_task_label)
+        && !overview.annotations.is_diff
+    {
         let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
         notes.push(format!("\n{certainty_summary}\n\n{}", causes.concat()));
     }

@@ -11,6 +11,7 @@ mod handlers;
 pub(crate) mod inspect;
 mod preflight;
 mod resources;
+mod settings;
 mod variables;
 
 use crate::apply::action::recording::{reports_facts, snapshot_key};
@@ -71,6 +72,9 @@ pub(super) fn evaluate(
         handlers::record_recurring(ctx, scope, collector, &[]);
         if collector.is_preflight() {
             preflight::note_control_flow(ctx, scope, collector, is_certain);
+        }
+        if let Some(carrier) = settings::carrier(ctx) {
+            add_declaration(ctx, scope, &conditions, carrier);
         }
         return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
     }
@@ -149,13 +153,22 @@ fn add_declaration(
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
         declaration.unknown_reason.get_or_insert_with(|| "may fail".into());
     }
-    declaration.origin = Origin { notifies: handlers::notified_numbers(ctx, scope), ..origin(ctx) };
+    let (notifies, source) = (handlers::notified_numbers(ctx, scope), declaration.origin.source);
+    declaration.origin = Origin { notifies, source, ..origin(ctx) };
+    settings::add_to(ctx, scope, &mut declaration);
     lock(&ctx.declarations).push(declaration);
 }
 
 fn origin(ctx: &TaskContext<'_>) -> Origin {
     let (task, location) = (ctx.task_info.name.clone(), ctx.task_info.place.clone());
-    Origin { task, place: location, module: ctx.task_info.module.clone(), ..Origin::default() }
+    let playbook = ctx.batch.instance.play.path.display().to_string();
+    Origin {
+        task,
+        playbook,
+        place: location,
+        module: ctx.task_info.module.clone(),
+        ..Origin::default()
+    }
 }
 
 fn tolerates_failure(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
@@ -279,6 +292,7 @@ pub(crate) fn begin_play(
 ) {
     let Some(collector) = run.mode.collector() else { return };
     collector.begin_play(name, hosts);
+    settings::record_hosts(run, collector, hosts);
     if let Some(inspector) = run.mode.inspector() {
         inspector.enter_playbook_dir(directory);
     }

@@ -10,6 +10,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 const NOT_DECLARED: &str = "(not declared)";
+/// Of a longer list, only the changed items are shown.
+const MAX_INLINE_LIST_BYTES: usize = 60;
 
 /// The attribute that says which user a task runs as. It is the same for most tasks, so it is shown
 /// only if it changes.
@@ -358,8 +360,17 @@ fn attribute_field(
     // The revisions share most of their text, so `diff: false` in either applies to both.
     let is_withheld =
         before.flatten().into_iter().chain(after).any(|attribute| attribute.is_withheld);
+    let is_long_list = before.flatten().zip(after).is_some_and(|(old, new)| {
+        !old.items.is_empty()
+            && !new.items.is_empty()
+            && old.items != new.items
+            && old.display_value.len().max(new.display_value.len()) > MAX_INLINE_LIST_BYTES
+    });
     let shown = |attribute: Option<&Attribute>| match attribute {
         Some(_) if is_withheld => NOT_SHOWN.into(),
+        Some(list) if is_long_list => {
+            list.items.iter().flat_map(|item| [item.trim_end(), "\n"]).collect::<String>().into()
+        }
         Some(attribute) => Value::Str(attribute.display_value.clone()),
         None => NOT_DECLARED.into(),
     };

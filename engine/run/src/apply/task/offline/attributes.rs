@@ -104,13 +104,18 @@ impl RenderedArgument {
     /// Adds the argument to a declaration as an attribute.
     pub(super) fn add_to(&self, declaration: &mut Declaration) {
         let (text, digest) = (self.text(), self.digest(declaration));
-        let display_value = if text.len() > MAX_SHOWN_BYTES {
-            format!("({} bytes)", text.len()).into()
-        } else {
-            text
-        };
+        let is_short = text.len() <= MAX_SHOWN_BYTES;
+        let display_value = if is_short { text } else { format!("({} bytes)", text.len()).into() };
         let is_unknown = self.value.first_unknown().is_some();
+        let items = match &self.value {
+            Value::List(items) if is_short && self.display_text.is_none() => items
+                .iter()
+                .map(|item| RenderedArgument::new("", item.clone()).text().to_string())
+                .collect(),
+            _ => Vec::new(),
+        };
         declaration.attributes.push(Attribute {
+            items,
             name: self.name.clone(),
             display_value,
             digest,

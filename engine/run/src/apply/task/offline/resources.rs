@@ -402,7 +402,10 @@ impl DeclarationBuilder<'_> {
     fn declare_subject(&mut self) {
         self.attach_project_files();
         let names = self.take_subject();
-        let is_event = traits(self.module).only_runs_program || self.module == "reboot";
+        // Without a name, a service module only reloads the service manager.
+        let is_event = traits(self.module).only_runs_program
+            || traits(self.module).manages_service
+            || self.module == "reboot";
         let action = if is_event { Action::Run } else { self.creation_or_removal() };
         let definition = modules::registry::find(self.module);
         let kind = definition.map_or(self.module, |definition| definition.name);
@@ -472,7 +475,9 @@ impl DeclarationBuilder<'_> {
                 (PATH_KEY_PREFIX, "file"),
                 &file_destination,
                 &extra_settings,
-            );
+            )
+            .origin
+            .source = Some(path.display().to_string());
             return;
         }
         // `dir` copies the directory itself, and `dir/` copies its content.
@@ -487,7 +492,9 @@ impl DeclarationBuilder<'_> {
                 let content = content::file_content(self.ctx, &entry);
                 let extra_settings: Vec<RenderedArgument> =
                     [content].into_iter().chain(mode_setting(&entry)).collect();
-                self.push_declaration(FILE, (PATH_KEY_PREFIX, "file"), &name, &extra_settings);
+                self.push_declaration(FILE, (PATH_KEY_PREFIX, "file"), &name, &extra_settings)
+                    .origin
+                    .source = Some(entry.display().to_string());
             }
         }
     }

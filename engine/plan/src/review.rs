@@ -1,0 +1,113 @@
+//! What a diff reports besides the changes to resources: what it evaluated, what became of each
+//! changed file, the mistakes in the project, and the changes to how tasks run.
+
+use serde::{Deserialize, Serialize};
+
+/// The `review` field of a diff. Paths are relative to the repository unless stated otherwise.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Review {
+    /// What the diff chose to evaluate. Empty if the command line decided that.
+    pub scopes: Vec<Scope>,
+    /// Every file that differs between the revisions.
+    pub files: Vec<ChangedFile>,
+    /// The mistakes that the base revision does not have.
+    pub new_problems: Vec<Problem>,
+    /// The mistakes that both revisions have.
+    pub old_problems: Vec<Problem>,
+    /// The changes to how tasks run.
+    pub settings: Vec<SettingChange>,
+    /// Why changes are unknown.
+    pub causes: Vec<UnknownCause>,
+}
+
+impl Review {
+    /// Returns the files that may have effects which the diff does not show.
+    pub fn unevaluated_files(&self) -> impl Iterator<Item = &ChangedFile> {
+        self.files.iter().filter(|file| file.is_incomplete())
+    }
+}
+
+/// Playbooks that were evaluated with one inventory.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Scope {
+    /// The project directory, to which the other paths are relative.
+    pub directory: String,
+    /// The inventory sources.
+    pub inventory: Vec<String>,
+    /// The playbooks that the changed files may affect.
+    pub playbooks: Vec<String>,
+    /// The number of playbooks in the project.
+    pub playbook_count: usize,
+}
+
+/// A file that has been added, changed or removed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ChangedFile {
+    /// The file's path.
+    pub path: String,
+    /// What the diff found.
+    pub status: FileStatus,
+    /// The resources and settings that it changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<String>,
+    /// Why it has this status. For a file with effects: why it may have more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+impl ChangedFile {
+    /// Returns true if the file may have effects that the diff does not show.
+    pub fn is_incomplete(&self) -> bool {
+        self.status != FileStatus::NoEffects && self.reason.is_some()
+    }
+}
+
+/// What a diff found for a changed file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FileStatus {
+    /// It changes resources or settings.
+    HasEffects,
+    /// It changes nothing.
+    NoEffects,
+    /// Its effects are unknown.
+    NotEvaluated,
+}
+
+/// A mistake in the project.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Problem {
+    /// What is wrong.
+    pub summary: String,
+    /// `file:line`, or empty.
+    pub place: String,
+    /// The text of that line, or empty.
+    pub source_line: String,
+    /// How to fix it.
+    pub hints: Vec<String>,
+}
+
+/// A keyword, connection variable or rule that has changed in the same way on some hosts.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SettingChange {
+    /// Its name, such as `serial`.
+    pub name: String,
+    /// `None` if it was not set.
+    pub before: Option<String>,
+    /// `None` if it is no longer set.
+    pub after: Option<String>,
+    /// The plays or tasks that it applies to. Empty for a host's setting.
+    pub subjects: Vec<String>,
+    /// The hosts.
+    pub hosts: Vec<String>,
+}
+
+/// The missing inputs that one step would provide.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct UnknownCause {
+    /// A noun phrase for each input.
+    pub inputs: Vec<String>,
+    /// The step.
+    pub remedy: String,
+}

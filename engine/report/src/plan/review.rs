@@ -1,0 +1,241 @@
+//! The lists that a diff adds to a report, independent of the format.
+
+use super::text::format_hosts_abbreviated;
+use indexmap::IndexMap;
+use plan::review::{ChangedFile, FileStatus, Problem, Review, SettingChange};
+use terminal::plural::pluralize;
+
+/// The number of effects, tasks or causes that an item names. The others are counted.
+const MAX_NAMES: usize = 3;
+const MAX_OLD_PROBLEMS: usize = 5;
+/// The number of files with the same reason that are named.
+const MAX_FILES_PER_ITEM: usize = 10;
+
+/// Where a list belongs in a report.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Prominence {
+    /// Before everything else.
+    Leading,
+    Normal,
+    /// At the end, collapsed if possible.
+    Footnote,
+}
+
+/// A part of an item. None is escaped.
+pub(crate) enum Span {
+    /// Fixed words and punctuation.
+    Fixed(&'static str),
+    /// Prose, which may quote names in backticks.
+    Message(String),
+    /// A name or value.
+    Code(String),
+}
+
+/// A line of a list, with optional preformatted lines below it.
+#[derive(Default)]
+pub(crate) struct Item {
+    pub(crate) spans: Vec<Span>,
+    pub(crate) details: Vec<String>,
+}
+
+impl Item {
+    fn of(spans: impl IntoIterator<Item = Span>) -> Item {
+        Item { spans: spans.into_iter().collect(), details: Vec::new() }
+    }
+
+    /// Joins the spans, escaped by `message` and `code`.
+    pub(crate) fn line(
+        &self,
+        message: impl Fn(&str) -> String,
+        code: impl Fn(&str) -> String,
+    ) -> String {
+        let render = |span: &Span| match span {
+            Span::Fixed(text) => (*text).to_owned(),
+            Span::Message(text) => message(text),
+            Span::Code(text) => code(text),
+        };
+        self.spans.iter().map(render).collect()
+    }
+
+    fn push_names(&mut self, names: &[String], max_names: usize, span: fn(String) -> Span) {
+        for (index, name) in names.iter().take(max_names).enumerate() {
+            self.spans.extend((index > 0).then_some(Span::Fixed(", ")));
+            self.spans.push(span(name.clone()));
+        }
+        if names.len() > max_names {
+            let rest = format!("and {} more", names.len() - max_names);
+            self.spans.extend([Span::Fixed(" "), Span::Message(rest)]);
+        }
+    }
+}
+
+/// A titled list that is not empty.
+pub(crate) struct List {
+    pub(crate) id: &'static str,
+    pub(crate) title: &'static str,
+    pub(crate) prominence: Prominence,
+    pub(crate) items: Vec<Item>,
+}
+
+/// Returns the lists in the order in which they are shown.
+pub(crate) fn lists(review: &Review) -> Vec<List> {
+    use Prominence::{Footnote, Leading, Normal};
+    let with_status = |status| review.files.iter().filter(move |file| file.status == status);
+    let lists = [
+        (
+            "mistakes",
+            "New mistakes",
+            Leading,
+            review.new_problems.iter().map(new_problem_item).collect(),
+        ),
+        (
+            "settings",
+            "Changes to how tasks run",
+            Normal,
+            review.settings.iter().map(setting_item).collect(),
+        ),
+        (
+            "unevaluated",
+            "Files not evaluated",
+            Normal,
+            items_by_reason(with_status(FileStatus::NotEvaluated)),
+        ),
+        (
+            "partly-evaluated",
+            "Files that may have more effects",
+            Normal,
+            items_by_reason(
+                with_status(FileStatus::HasEffects).filter(|file| file.is_incomplete()),
+            ),
+        ),
+        ("causes", "Causes of unknowns", Normal, cause_items(review)),
+        (
+            "effects",
+            "Files with effects",
+            Footnote,
+            with_status(FileStatus::HasEffects).map(effects_item).collect(),
+        ),
+        (
+            "no-effects",
+            "Files without effects",
+            Footnote,
+            items_by_reason(with_status(FileStatus::NoEffects)),
+        ),
+        (
+            "old-mistakes",
+            "Mistakes that the base revision has too",
+            Footnote,
+            old_problem_items(&review.old_problems),
+        ),
+    ];
+    let lists = lists.map(|(id, title, prominence, items)| List { id, title, prominence, items });
+    lists.into_iter().filter(|list| !list.items.is_empty()).collect()
+}
+
+/// Returns what the title counts besides the changes to resources.
+pub(crate) fn title_counts(review: &Review) -> Vec<String> {
+    let (unevaluated, partial): (Vec<_>, Vec<_>) =
+        review.unevaluated_files().partition(|file| file.status == FileStatus::NotEvaluated);
+    let counts = [
+        (review.new_problems.len(), "new mistake", ""),
+        (review.settings.len(), "setting", " changed"),
+        (unevaluated.len(), "file", " not evaluated"),
+        (partial.len(), "file", " partly evaluated"),
+    ];
+    let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
+    counts.map(|(count, noun, suffix)| pluralize(count, noun) + suffix).collect()
+}
+
+/// Returns the labels and values of what the diff chose to evaluate.
+pub(crate) fn scope_details(review: &Review) -> Vec<(&'static str, String)> {
+    let mut details = Vec::new();
+    for scope in &review.scopes {
+        if !scope.directory.is_empty() {
+            details.push(("Directory", scope.directory.clone()));
+        }
+        let inventory = scope.inventory.join(", ");
+        details.push((
+            "Inventory",
+            if inventory.is_empty() { "none found".into() } else { inventory },
+        ));
+        let count = format!("{} of {} affected", scope.playbooks.len(), scope.playbook_count);
+        let mut item = Item::of([Span::Message(count)]);
+        item.spans.extend((!scope.playbooks.is_empty()).then_some(Span::Fixed(": ")));
+        item.push_names(&scope.playbooks, MAX_NAMES, Span::Code);
+        details.push(("Playbooks", item.line(str::to_owned, str::to_owned)));
+    }
+    details
+}
+
+fn problem_item(problem: &Problem) -> Item {
+    let mut item = Item::default();
+    if !problem.place.is_empty() {
+        item.spans.extend([Span::Code(problem.place.clone()), Span::Fixed(": ")]);
+    }
+    item.spans.push(Span::Message(problem.summary.clone()));
+    item
+}
+
+fn new_problem_item(problem: &Problem) -> Item {
+    let source = Some(problem.source_line.trim().to_owned()).filter(|line| !line.is_empty());
+    let hints = problem.hints.iter().map(|hint| format!("hint: {hint}"));
+    Item { details: source.into_iter().chain(hints).collect(), ..problem_item(problem) }
+}
+
+fn old_problem_items(problems: &[Problem]) -> Vec<Item> {
+    let mut items: Vec<Item> = problems.iter().take(MAX_OLD_PROBLEMS).map(problem_item).collect();
+    if problems.len() > items.len() {
+        let rest =
+            format!("and {} more, which `--format json` lists", problems.len() - items.len());
+        items.push(Item::of([Span::Message(rest)]));
+    }
+    items
+}
+
+fn setting_item(setting: &SettingChange) -> Item {
+    let value = |value: &Option<String>| value.clone().map_or(Span::Fixed("(not set)"), Span::Code);
+    let hosts: Vec<&str> = setting.hosts.iter().map(String::as_str).collect();
+    let mut item = Item::of([
+        Span::Code(setting.name.clone()),
+        Span::Fixed(" from "),
+        value(&setting.before),
+        Span::Fixed(" to "),
+        value(&setting.after),
+        Span::Fixed(" on "),
+        Span::Message(format_hosts_abbreviated(&hosts)),
+    ]);
+    item.spans.extend((!setting.subjects.is_empty()).then_some(Span::Fixed(": ")));
+    item.push_names(&setting.subjects, MAX_NAMES, Span::Message);
+    item
+}
+
+fn effects_item(file: &ChangedFile) -> Item {
+    let mut item = Item::of([Span::Code(file.path.clone()), Span::Fixed(": ")]);
+    item.push_names(&file.effects, MAX_NAMES, Span::Code);
+    item
+}
+
+fn items_by_reason<'a>(files: impl Iterator<Item = &'a ChangedFile>) -> Vec<Item> {
+    let mut paths: IndexMap<&Option<String>, Vec<String>> = IndexMap::new();
+    files.for_each(|file| paths.entry(&file.reason).or_default().push(file.path.clone()));
+    let item = |(reason, paths): (&Option<String>, Vec<String>)| {
+        let mut item = Item::default();
+        item.push_names(&paths, MAX_FILES_PER_ITEM, Span::Code);
+        if let Some(reason) = reason {
+            item.spans.extend([Span::Fixed(": "), Span::Message(reason.clone())]);
+        }
+        item
+    };
+    paths.into_iter().map(item).collect()
+}
+
+fn cause_items(review: &Review) -> Vec<Item> {
+    let mut items = Vec::new();
+    for cause in &review.causes {
+        let mut item = Item::default();
+        item.push_names(&cause.inputs, MAX_NAMES, Span::Message);
+        item.spans.extend([Span::Fixed(": "), Span::Message(cause.remedy.clone())]);
+        items.push(item);
+    }
+    items
+}
