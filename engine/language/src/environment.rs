@@ -59,6 +59,10 @@ pub(crate) fn record_read(name: &str) -> Result<()> {
     Err(Box::new(changed_variable_error(name)))
 }
 
+pub(crate) fn read_names() -> BTreeSet<String> {
+    lock(&STATE).read.clone()
+}
+
 /// Calls [`record_read`] for each `$NAME` and `${NAME}` in a string.
 pub(crate) fn record_references(text: &str) -> Result<()> {
     referenced_names(text).try_for_each(record_read)

@@ -5,3 +5,9 @@ pub mod url_passwords {
 }
 
 pub use crate::template::scope::settings::user_name;
+
+/// Returns the environment variables that templates have read, with their values.
+pub fn read_environment_variables() -> Vec<(String, String)> {
+    let names = crate::environment::read_names().into_iter();
+    names.filter_map(|name| std::env::var(&name).ok().map(|value| (name, value))).collect()
+}

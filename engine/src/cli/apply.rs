@@ -1,6 +1,7 @@
 //! `engine apply`: plans, asks for confirmation and applies, or applies exactly what a saved plan
 //! contains.
 
+pub(super) mod attempts;
 pub(super) mod execution;
 mod saved_plan;
 mod signals;
@@ -154,21 +155,33 @@ impl Apply {
     }
 
     pub(super) fn run(&self) -> CommandResult {
-        let outcome = match self.plan_file()? {
-            Some(path) => self.apply_saved_plan(path),
-            None => self.apply_playbooks(),
+        let started = std::time::SystemTime::now();
+        let (key, outcome) = match self.plan_file()? {
+            Some(path) => {
+                // Applying the plan enters the directory to which its inventory paths are relative.
+                let absolute = std::path::absolute(path);
+                let outcome = self.apply_saved_plan(path);
+                (absolute.ok().and_then(|path| attempts::key_of_plan(&path)), outcome)
+            }
+            None => {
+                let session = Session::open(
+                    &self.hosts,
+                    &self.playbook,
+                    &self.connection,
+                    self.diff || self.report.is_some(),
+                )?;
+                (attempts::key_of_session(&session), self.apply_playbooks(session))
+            }
         };
-        outcome.or_else(saved::succeed_if_already_applied)
+        let outcome = outcome.or_else(saved::succeed_if_already_applied);
+        if let Some(key) = key.filter(|_| !self.check) {
+            attempts::record(key, started, &outcome);
+        }
+        outcome
     }
 
     /// Applies playbooks directly, without a saved plan.
-    fn apply_playbooks(&self) -> CommandResult {
-        let mut session = Session::open(
-            &self.hosts,
-            &self.playbook,
-            &self.connection,
-            self.diff || self.report.is_some(),
-        )?;
+    fn apply_playbooks(&self, mut session: Session) -> CommandResult {
         session.set_lock_timeout(self.lock_timeout);
         session.enable_planning_options(&self.planning);
         session.set_targets(&self.target.target)?;
@@ -215,7 +228,8 @@ impl Apply {
                 return Ok(self.report_rejection());
             }
             let code = run_exit_code(&run);
-            if self.check || !plan.totals().has_work() {
+            // Only an apply records the resources that a prune cannot decide.
+            if self.check || !plan.totals().has_work() && !run.has_undecided_resources() {
                 return Ok(code);
             }
             let question = match code {

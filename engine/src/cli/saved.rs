@@ -293,6 +293,10 @@ pub(super) fn load_and_validate(
     }
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).to_settings())?;
+    // Every release that prunes within plays also names delegates.
+    if !annotations.names_delegates {
+        session.prune_after_plays();
+    }
     let (mut plan, run) =
         run_plan_with(recorder, &session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new_inputs = saved.new_inputs(&inputs::recorded_digests());

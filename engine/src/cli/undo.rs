@@ -1,6 +1,6 @@
 //! `engine undo`: reverts applies from the undo data on the hosts.
 
-use super::apply::Apply;
+use super::apply::{Apply, attempts};
 use super::confirm::confirm_plan;
 use super::exit::{CommandResult, print_errors};
 use super::plan::{run_exit_code, run_plan, saved_message, without_repeated_failures};
@@ -116,7 +116,14 @@ impl Undo {
             return Ok(EXIT_REJECTED);
         }
         let target = self.to.clone().map_or(UndoTarget::LastApply, UndoTarget::After);
-        let scope = Arc::new(Scope::new(hosts, target, self.remove_packages));
+        let failure = attempts::key_of_session(&session)
+            .filter(|_| self.to.is_none())
+            .map_or(Ok(None), |key| key.last_failure())
+            .map_err(|why| {
+                vec![Diagnostic::input(why).hint("delete that file, or pass `--to RUN`")]
+            })?;
+        let scope =
+            Arc::new(Scope::new(hosts, target, self.remove_packages).after_failure(failure));
         session.set_undo(scope.clone());
         session.set_lock_timeout(self.lock_timeout);
         if let Some(path) = &self.out {

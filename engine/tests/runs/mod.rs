@@ -21,6 +21,7 @@ mod pipelining;
 mod prune;
 mod prune_order;
 mod prune_selection;
+mod prune_skipped;
 mod python_library;
 mod schedule;
 mod stored_secrets;

@@ -271,3 +271,18 @@ fn a_ledger_of_a_later_release_is_left_alone() {
         [r#"{"version": 3, "runs": "of another shape"}"#]
     );
 }
+
+#[test]
+fn a_last_copy_stays_even_if_its_task_is_secret() {
+    let task = "\n  - {copy: {src: @/theirs, dest: @/own, remote_src: true}, no_log: true}";
+    let (project, output) = apply_then_prune(task, "rm theirs", "");
+    assert!(exists(&project, "own") && output.contains("last copy"), "{output}");
+}
+
+#[test]
+fn a_file_stays_while_a_declared_file_refers_to_it() {
+    let main = "\n  - copy: {dest: @/main, content: 'include @/own;'}";
+    let (project, output) =
+        apply_then_prune(&format!("{main}\n  - copy: {{dest: @/own, content: x}}"), "true", main);
+    assert!(exists(&project, "own") && output.contains("refers to it"), "{output}");
+}

@@ -258,3 +258,48 @@ fn an_older_checkout_prunes_only_from_a_plan() {
     project.run(0, "apply -y plan.json -e team=ann");
     assert_eq!(project.lines("admins"), ["ann"]);
 }
+
+#[test]
+fn a_renamed_playbook_is_no_longer_an_owner() {
+    for (order, entry) in [
+        (["site", "admins"], "site"),
+        (["admins", "site"], "site"),
+        (["admins", "admins"], "staff"),
+    ] {
+        let project = project();
+        ["init", "add .", "commit -m one"].iter().for_each(|command| git(&project, command));
+        for name in order {
+            project.run(0, &format!("apply -y -i hosts {name}.yaml -e team=ann,bob,eve"));
+        }
+        git(&project, "mv admins.yaml staff.yaml");
+        project.write("site.yaml", "- import_playbook: staff.yaml");
+        project.run(0, &format!("apply -y -i hosts {entry}.yaml -e team=ann,bob"));
+        // The line of eve may have moved to a third playbook.
+        project.run(2, &format!("apply -y -i hosts {entry}.yaml -e team=ann --prune"));
+        assert_eq!(project.lines("admins"), ["ann", "eve"], "{order:?}");
+        assert!(project.run(2, "drift -i hosts --format json").contains("undecided"));
+    }
+}
+
+#[test]
+fn values_from_the_environment_are_not_stored() {
+    let project = Project::with_tasks("
+    - copy: {dest: ./login, content: \"{{ lookup('env', 'DB_PASSWORD') }}\"}
+    - lineinfile: {path: ./settings, create: true, line: \"url={{ lookup('env', 'DSN') }}\"}
+    - {file: {path: ./cache, state: directory}, environment: {URL: \"{{ lookup('env', 'DSN') }}\"}}");
+    for password in ["walnut-one", "walnut-two"] {
+        project.run_with(
+            0,
+            "apply -y -i localhost, -c local",
+            &[("DB_PASSWORD", password), ("DSN", "walnut@db")],
+        );
+    }
+    let found =
+        Command::new("grep").args(["-r", "walnut"]).arg(project.path(".state")).output().unwrap();
+    assert_eq!(found.status.code(), Some(1), "{found:?}");
+    project.run(0, "drift -i localhost, -c local");
+    project.write("login", "edited");
+    project.run(2, "drift -i localhost, -c local");
+    project.run(0, "destroy -y -i localhost, -c local");
+    assert!(!project.path("settings").exists());
+}

@@ -343,3 +343,26 @@ fn the_rules_of_the_inventory_apply() {
     assert!(project.run(2, UNDO).contains("`engine_protect`"));
     assert!(protected.exists() && !project.path("b/data").exists());
 }
+
+#[test]
+fn a_handler_that_is_a_command_stays_pending() {
+    let command = "command: 'cp {{ root }}/conf {{ root }}/loaded'";
+    for handler in [
+        format!("name: Load, {command}"),
+        format!("listen: Load, changed_when: false, {command}"),
+        "name: Load, include_tasks: load.yaml".to_owned(),
+    ] {
+        let project = project();
+        project.write("load.yaml", format!("- {command}"));
+        let task = conf_task("{{ v }}").replacen('{', "{notify: Load, ", 1);
+        write_playbook(&project, &format!("handlers: [{{{handler}}}]"), &[&task]);
+        for version in ["good", "bad"] {
+            project.run(0, &format!("{APPLY} -e v={version}"));
+        }
+        assert!(project.run(2, UNDO).contains("handler `Load`: pending"), "{handler}");
+        assert!(project.run(2, "drift -i hosts").contains("2 pending handlers"));
+        project.run(0, &format!("{APPLY} -e v=good"));
+        assert_eq!(project.lines("a/loaded"), ["good"], "{handler}");
+        project.run(0, "drift -i hosts");
+    }
+}

@@ -86,6 +86,12 @@ pub struct ModuleTraits {
     pub writes_controller_files: bool,
     /// It can create files that its arguments do not name.
     pub writes_unnamed_files: bool,
+    /// It writes a systemd unit's file, may start the unit, and removes both with `state: absent`.
+    #[doc(hidden)]
+    pub defines_systemd_unit: bool,
+    /// It sets variables of the user's choice, which later plays see.
+    #[doc(hidden)]
+    pub sets_variables: bool,
     /// The top-level variables that it sets as facts.
     pub fact_variables: &'static [&'static str],
     /// The arguments that hold the content of a whole file, which may be secret.
@@ -148,6 +154,8 @@ impl ModuleTraits {
         writes_companion_files: false,
         writes_controller_files: false,
         writes_unnamed_files: false,
+        defines_systemd_unit: false,
+        sets_variables: false,
         fact_variables: &[],
         file_content_arguments: &[],
         replacing_arguments: &[],

@@ -63,3 +63,94 @@ fn prune_revokes_memberships_and_stops_a_renamed_unit_first() {
     );
     engine("root", "tasks: []", 0, "drift");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn accounts_are_revoked_and_restored_despite_obstacles() {
+    let hosts = Hosts::for_test(1, &[]);
+    let engine = controller(&hosts);
+    let data = "{file: {path: /srv/data, state: directory, owner: app}}";
+    let users =
+        "{user: {name: '{{ item }}', groups: sudo, append: true}, loop: [app, idle, edited, busy]}";
+    engine("root", &format!("tasks: [{users}, {data}]"), 0, "apply --yes");
+
+    let moves = "tasks: [user: {name: idle, home: /srv/idle, move_home: true}]";
+    engine(
+        "root",
+        moves,
+        6,
+        "apply --yes -e {\"engine_protect\":[\"directory\\u0020/home/idle\"]}",
+    );
+    hosts.sh(0, "test -d /home/idle && usermod -c Other edited && systemd-run -u job --uid busy -p Type=exec sleep 600");
+    engine("root", &format!("tasks: [{data}]"), 3, "apply --yes --prune --prune-max 99");
+    assert_eq!(
+        hosts.sh(0, "id -nG app; id -nG edited; id -nu busy; ! id idle"),
+        "app\nedited\nbusy\n"
+    );
+
+    hosts.sh(0, "useradd -m -u 3000 former && su former -c 'echo mine >~/notes'");
+    let swap =
+        "tasks: [user: {name: former, state: absent, remove: true}, user: {name: next, uid: 3000}]";
+    engine("root", swap, 0, "apply --yes --project swap");
+    engine("root", swap, 0, "undo --yes --project swap");
+    assert_eq!(hosts.sh(0, "stat -c %U:%G /home/former/notes; ! id next"), "former:former\n");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn records_survive_early_failures_clones_and_rollbacks() {
+    let hosts = Hosts::for_test(1, &[]);
+    let (ann, bob) = (controller(&hosts), controller(&hosts));
+    let units = "become: true, tasks: [copy: {dest: /etc/systemd/system/job@.service, content: \"[Service]\\nExecStart=/bin/sleep 600\\n\"}, \
+        systemd: {name: job@1, state: started, daemon_reload: true}]";
+    ann("ubuntu", units, 0, "apply --yes --project shop");
+    ann("ubuntu", "tasks: [fail: ]", 3, "apply --yes --project shop");
+    assert!(bob("root", units, 0, "undo --yes --project shop").contains("Failed or interrupted"));
+    hosts.sh(0, "systemctl is-active job@1");
+    bob("root", units, 2, "drift");
+    bob("root", units, 0, "apply --yes --project shop");
+    bob("root", units, 0, "drift");
+
+    // The records now look as if they came with the disk image of another host.
+    hosts.sh(0, r#"sed -i 's/"node-0"/"image"/g; s/"machine":"/&0/' /var/lib/engine/ledger.json"#);
+    bob("root", "tasks: []", 0, "apply --yes --project shop --prune");
+    hosts.sh(0, "! systemctl is-active job@1 && test ! -e /etc/systemd/system/job@.service");
+
+    if !hosts.are_outbound() {
+        hosts.sh(0, "echo 'AllowUsers nobody' >/root/draft");
+        let lockout = "tasks: [copy: {src: /root/draft, dest: /etc/ssh/sshd_config.d/a.conf, remote_src: true}, \
+            command: rm /root/draft, service: {name: ssh, state: restarted}]";
+        bob("root", lockout, 3, "apply --yes");
+        bob("root", "tasks: [ping: ]", 0, "apply --yes");
+        assert_eq!(
+            hosts.sh(0, "cat /var/lib/engine/guards/*.saved/*/a.conf"),
+            "AllowUsers nobody\n"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn destroy_keeps_what_an_rpm_or_another_project_needs() {
+    let hosts = Hosts::for_test(1, &["dnf", "rpm", "createrepo-c", "zypper"]);
+    let engine = controller(&hosts);
+    let play = "tasks: [group: {name: shop}, group: {name: spare}, firewall: {ports: [8443], backend: nftables}]";
+    hosts.sh(0, "nft add table inet filter && nft 'add chain inet filter input { type filter hook input priority 0; policy drop; tcp dport != 8443 accept; }'");
+    for name in ["one", "two"] {
+        engine("root", play, 0, &format!("apply --yes --project {name}"));
+    }
+    hosts.sh(0, r"set -e; mv /var/lib/dpkg/info /root
+        printf 'Name: shop\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\nBuildArch: noarch\n%%description\nx\n' >spec
+        printf '%%install\nmkdir -p %%{buildroot}/srv/shop\n%%files\n%%attr(750,root,shop) /srv/shop\n' >>spec
+        rpmbuild -bb --quiet --define '_rpmdir /root' spec; rpm -i --nodeps /root/noarch/*.rpm");
+    engine("root", play, 0, "destroy --yes --project one");
+    hosts.sh(0, "nft list ruleset | grep 'dport 8443' && getent group spare");
+    assert!(
+        engine("root", play, 0, "destroy --yes --project two")
+            .contains("the package shop needs it")
+    );
+    hosts.sh(
+        0,
+        "! nft list ruleset | grep 'dport 8443' && ! getent group spare && getent group shop",
+    );
+}

@@ -102,6 +102,7 @@ const RAW: ModuleTraits = module_traits![
     takes_command_line,
     writes_unnamed_files
 ];
+const SETS_VARIABLES: ModuleTraits = module_traits![sets_variables];
 const TEMPLATE: ModuleTraits = module_traits![diff_is_list, ignores_home_variable, no_async];
 const WAIT_FOR_CONNECTION: ModuleTraits = module_traits![is_health_check];
 
@@ -133,7 +134,7 @@ pub(crate) const ACTIONS: &[Action] = &[
               its variables.",
         arguments: &[],
         required: &[&["name", "hostname", "host"]],
-        traits: &[RunsOncePerPlay, TakesFreeText, ArgumentsAreData],
+        traits: &[RunsOncePerPlay, TakesFreeText, ArgumentsAreData, LikeModule(&SETS_VARIABLES)],
     },
     Action {
         name: "assert",
@@ -236,7 +237,13 @@ pub(crate) const ACTIONS: &[Action] = &[
             "hash_behaviour",
         ],
         required: &[&["file", "dir", RAW_PARAMS]],
-        traits: &[ChangesNoHost, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
+        traits: &[
+            ChangesNoHost,
+            ObservesOwnHostOnly,
+            ReadsControllerFiles,
+            TakesFreeText,
+            LikeModule(&SETS_VARIABLES),
+        ],
     },
     Action {
         name: "meta",
@@ -301,6 +308,7 @@ pub(crate) const ACTIONS: &[Action] = &[
             ObservesOwnHostOnly,
             TakesFreeText,
             ArgumentsAreData,
+            LikeModule(&SETS_VARIABLES),
         ],
     },
     Action {

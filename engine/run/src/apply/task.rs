@@ -139,6 +139,7 @@ async fn run_and_commit(
     ctx.publish_effects(&outcome);
     let has_started = ctx.start().await;
     if !has_started || ctx.was_refused.load(Ordering::Relaxed) {
+        ctx.withdraw_skips();
         if has_started {
             // The host refused the task, so it is no longer running and still has to be done.
             run.progress.end_task(host);

@@ -228,6 +228,7 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         project: settings.project,
         targets: settings.aims,
         prune: settings.prune,
+        prunes_after_plays: false,
         resumes: settings.resumes,
         lock_timeout: settings.lock_timeout,
         is_whole_project: settings.whole,

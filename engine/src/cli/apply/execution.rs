@@ -8,7 +8,7 @@ use crate::cli::exit::CommandResult;
 use crate::cli::plan::run_exit_code;
 use crate::cli::rules;
 use crate::cli::setup::session::{Session, runtime};
-use language::diagnostic::{Diagnostic, EXIT_INTERRUPTED};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING};
 use plan::Recorder;
 use plan::compare::Guard;
 use plan::event::{Observer, Observers};
@@ -131,7 +131,10 @@ impl Apply {
         if interrupted.load(Ordering::Relaxed) {
             return Ok(EXIT_INTERRUPTED);
         }
-        Ok(run_exit_code(&run))
+        Ok(match run_exit_code(&run) {
+            EXIT_DONE if run.has_undecided_resources() => EXIT_PENDING,
+            code => code,
+        })
     }
 }
 

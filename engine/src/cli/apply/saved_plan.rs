@@ -8,7 +8,7 @@ use crate::cli::saved::{self, ValidatedPlan};
 use crate::cli::setup::options::PruneOptions;
 use crate::cli::undo;
 use language::diagnostic::{
-    Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind,
+    Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use language::files::trust::distrust_reason;
 use plan::annotations::Annotations;
@@ -154,7 +154,7 @@ impl Apply {
             &stale_hosts,
         );
         let fully_applied = match &outcome {
-            Ok(code) => *code == EXIT_DONE,
+            Ok(code) => matches!(*code, EXIT_DONE | EXIT_PENDING),
             // Someone else has already applied this plan.
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };

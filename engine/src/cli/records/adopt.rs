@@ -1,4 +1,4 @@
-//! `engine project adopt`: makes a project the owner of resources that it did not create.
+//! `engine project adopt` and `settle`: list resources, and record the user's decision about them.
 
 use super::options::RecordOptions;
 use crate::cli::confirm::ask_confirmation;
@@ -6,6 +6,7 @@ use crate::cli::exit::CommandResult;
 use crate::cli::rules::{EXIT_REJECTED, InventoryRules, unconfirmed_change_violation};
 use crate::cli::setup::options::PlaybookOptions;
 use crate::cli::setup::session::{Session, runtime};
+use host::unstable::Verdict;
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED};
 use protocol::change::ResourcePattern;
@@ -25,16 +26,38 @@ use terminal::prompt::Terminal;
 /// confirmation. From then on, they count as created by the project.
 #[derive(Debug, clap::Args)]
 pub(super) struct Adopt {
+    #[command(flatten)]
+    selection: ResourceSelection,
+}
+
+/// Decide whether the resources that an incomplete prune has kept are still wanted
+///
+/// A prune keeps a resource if it cannot tell whether the task was deleted or only skipped. This
+/// command lists the matching resources, and asks for confirmation. It changes only the records.
+#[derive(Debug, clap::Args)]
+pub(super) struct Settle {
+    /// Keep the resources, and stop reporting them
+    #[arg(long, conflicts_with = "drop", required_unless_present = "drop")]
+    keep: bool,
+    /// Let the next `--prune` delete the resources
+    #[arg(long)]
+    drop: bool,
+    #[command(flatten)]
+    selection: ResourceSelection,
+}
+
+#[derive(Debug, clap::Args)]
+struct ResourceSelection {
     /// The project's playbooks, as passed to `engine apply` [default: site.yaml]
     #[arg(value_name = "PLAYBOOK")]
     playbooks: Vec<PathBuf>,
-    /// Resources to adopt, such as `SSH key *`; `*` and `?` are wildcards (repeatable)
+    /// Resources to select, such as `SSH key *`; `*` and `?` are wildcards (repeatable)
     #[arg(long, value_name = "KIND NAME", required = true)]
     resource: Vec<ResourcePattern>,
     /// Project name, as shown by `engine history`; no playbook is then needed
     #[arg(long, value_name = "NAME", env = "ENGINE_PROJECT")]
     project: Option<String>,
-    /// List the resources without adopting them
+    /// Only list the resources
     #[arg(short = 'C', long)]
     check: bool,
     /// Skip the confirmation prompt (required if there is no terminal)
@@ -46,8 +69,50 @@ pub(super) struct Adopt {
 
 type ResourcesByHost = IndexMap<String, Adoptable>;
 
+/// What a command records, and its messages.
+struct Decision {
+    settlement: Option<Verdict>,
+    command: &'static str,
+    if_empty: &'static str,
+    consequence: &'static str,
+    question: &'static str,
+    done: &'static str,
+}
+
 impl Adopt {
     pub(super) fn run(&self) -> CommandResult {
+        self.selection.decide(&Decision {
+settlement: None,
+command: "adopt",
+if_empty: "A resource can be adopted once its task has been applied.",
+consequence: "Once adopted, these are deleted by `engine destroy`, and by `--prune` if their task is removed.",
+question: "Adopt these resources?",
+done: "Adopted",
+})
+    }
+}
+
+impl Settle {
+    pub(super) fn run(&self) -> CommandResult {
+        let (verdict, consequence) = if self.drop && !self.keep {
+            (Verdict::Dropped, "The next `--prune` deletes these.")
+        } else {
+            (Verdict::Skipped, "These stay for as long as a task may declare them.")
+        };
+        self.selection.decide(&Decision {
+            settlement: Some(verdict),
+            command: "settle",
+            if_empty: "After an incomplete prune, `engine drift` lists the resources.",
+            consequence,
+            question: "Record this decision?",
+            done: "Settled",
+        })
+    }
+}
+
+impl ResourceSelection {
+    fn decide(&self, decision: &Decision) -> CommandResult {
+        let Decision { settlement, command, if_empty, consequence, question, done } = *decision;
         let RecordOptions { extra_vars, hosts, connection } = &self.records;
         let options = PlaybookOptions {
             playbooks: self.playbooks.clone(),
@@ -58,12 +123,13 @@ impl Adopt {
         let (session, missing_playbook) =
             Session::for_playbook_or_project(hosts, &options, connection)?;
         missing_playbook.map_or(Ok(()), Err)?;
-        let candidates = self.query(&session, &session.require_selected_hosts("all")?, None)?;
+        let candidates =
+            self.query(&session, &session.require_selected_hosts("all")?, settlement, None)?;
         if candidates.is_empty() {
-            print("Nothing to adopt. A resource can be adopted once its task has been applied.\n");
+            print(&format!("Nothing to {command}. {if_empty}\n"));
             return Ok(EXIT_DONE);
         }
-        print(&format_candidates(&candidates));
+        print(&format!("{}{consequence}\n", format_candidates(&candidates)));
         if self.check {
             return Ok(EXIT_DONE);
         }
@@ -75,33 +141,34 @@ impl Adopt {
                 return Ok(EXIT_REJECTED);
             }
         } else if Terminal::open().is_none() {
-            let error = Diagnostic::input("`engine project adopt` needs confirmation")
+            let error = Diagnostic::input(format!("`engine project {command}` needs confirmation"))
                 .note("there is no terminal to prompt on; nothing was changed");
-            return Err(vec![error.hint("to adopt what is listed, add `--yes`")]);
-        } else if !ask_confirmation("Adopt these resources?") {
+            return Err(vec![error.hint(format!("to {command} what is listed, add `--yes`"))]);
+        } else if !ask_confirmation(question) {
             eprint("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
-        let adopted = self.query(&session, &hosts, Some(&candidates))?;
+        let adopted = self.query(&session, &hosts, settlement, Some(&candidates))?;
         print(&format!(
-            "Adopted {}.\n",
+            "{done} {}.\n",
             pluralize(adopted.values().map(Adoptable::len).sum(), "resource")
         ));
         Ok(EXIT_DONE)
     }
 
-    /// Lists the candidates on these hosts, or adopts the `reviewed` ones.
+    /// Lists the candidates on these hosts, or updates the `reviewed` ones.
     fn query(
         &self,
         session: &Session,
         hosts: &[String],
+        settlement: Option<Verdict>,
         reviewed: Option<&ResourcesByHost>,
     ) -> Result<ResourcesByHost, Vec<Diagnostic>> {
         let run =
             session.new_run(false, Arc::new(ProgressDisplay::new(session.verbosity, true)))?;
         run.note_playbooks(&session.playbooks);
         let results = runtime()?.block_on(async {
-            let results = run.adopt(hosts, &self.resource, reviewed).await;
+            let results = run.adopt(hosts, &self.resource, settlement, reviewed).await;
             run.remotes.close().await;
             results
         });
@@ -130,5 +197,4 @@ fn format_candidates(candidates: &ResourcesByHost) -> String {
     let sections: Vec<String> =
         groups.iter().map(|(lines, hosts)| format!("{}\n{lines}\n", format_hosts(hosts))).collect();
     sections.concat()
-        + "Once adopted, these are deleted by `engine destroy`, and by `--prune` if their task is removed.\n"
 }

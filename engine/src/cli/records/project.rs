@@ -10,7 +10,7 @@ use terminal::escape::escape_single_line;
 use terminal::output::print;
 use terminal::plural::pluralize;
 
-/// Adopt resources, or rename or forget a project, in the hosts' records.
+/// Adopt or settle resources, or rename or forget a project, in the hosts' records.
 ///
 /// Hosts record each managed resource under the name of the project that declared it;
 /// `engine history` shows these names. These commands change only the records, not the resources.
@@ -23,6 +23,7 @@ pub(in crate::cli) struct Project {
 #[derive(Debug, clap::Subcommand)]
 enum ProjectCommand {
     Adopt(super::adopt::Adopt),
+    Settle(super::adopt::Settle),
     /// Move a project's records to a new name
     Rename {
         /// Project name, as shown by `engine history`
@@ -49,6 +50,7 @@ impl Project {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         let (project, new_name, host_options) = match &self.command {
             ProjectCommand::Adopt(adopt) => return adopt.run(),
+            ProjectCommand::Settle(settle) => return settle.run(),
             ProjectCommand::Rename { project, to: new_name, host_options } => {
                 (project, Some(new_name.as_str()), host_options)
             }

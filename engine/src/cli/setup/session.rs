@@ -395,6 +395,11 @@ impl Session {
         Ok(())
     }
 
+    /// Makes runs prune only after the last play, as earlier releases did.
+    pub(crate) fn prune_after_plays(&mut self) {
+        self.run_options.prunes_after_plays = true;
+    }
+
     /// Makes runs remove what the project has created, without a limit on the number of resources.
     /// Packages are uninstalled only if `packages` is true.
     pub(crate) fn set_destroy(&mut self, destroy: Arc<DestroyScope>, packages: bool) {

@@ -124,3 +124,23 @@ fn delegated_changes_are_undone_with_the_host_that_failed() {
     project.run(0, UNDO);
     assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
 }
+
+#[test]
+fn an_apply_that_reaches_no_host_leaves_nothing_to_undo() {
+    let project = project();
+    apply_conf(&project, "good", &[]);
+    project.run(0, "plan -i hosts --out plan.json");
+    for (site, code, command) in [
+        ("- {hosts: localhost, gather_facts: false, tasks: [fail: ]}", 3, APPLY),
+        ("- [", 1, APPLY),
+        ("[]", 5, "apply plan.json"),
+    ] {
+        project.write("site.yaml", site);
+        project.run(code, command);
+        assert!(project.run(0, UNDO).contains("failed before it changed"), "{site}");
+        assert_eq!(conf_contents(&project), ["good", "good"]);
+        apply_conf(&project, "good", &[]);
+    }
+    project.run(0, UNDO);
+    assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
+}

@@ -16,6 +16,7 @@ mod restore_commands;
 
 use crate::Host;
 use crate::command::{io_error_message, quoted};
+use crate::records::ledger::removal_check::SAVED_EXTENSION;
 use crate::state_files::store;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use protocol::change::Change;
@@ -258,6 +259,13 @@ fn restored_resources(directory: &Path) -> Vec<String> {
         )],
     };
     names.dedup();
+    let saved = directory.with_extension(SAVED_EXTENSION);
+    if saved.exists() {
+        store::queue_notice(format!(
+            "the rollback saved files that may have no other copy in {}",
+            saved.display()
+        ));
+    }
     names
 }
 
@@ -280,7 +288,7 @@ pub fn remove_finished_timers() {
             name.starts_with("armed-")
                 || name == STARTED_MARKER && !names.iter().any(|name| name == FINISHED_MARKER)
         });
-        if !busy {
+        if !busy && directory.extension().is_none_or(|extension| extension != SAVED_EXTENSION) {
             // Leftovers are removed after the next run.
             let _ = fs::remove_dir_all(&directory);
         }

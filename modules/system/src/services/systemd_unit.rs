@@ -75,7 +75,7 @@ arguments! {
 module! {
     name: "systemd_unit", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
-    traits: [owns_files, removal_argument = Some(("state", "absent"))],
+    traits: [defines_systemd_unit, owns_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         let directory = match (task.text("path"), task.text("scope")) {
             (Some(path), _) => path.trim_end_matches('/'),

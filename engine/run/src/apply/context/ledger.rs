@@ -1,10 +1,12 @@
 //! Information that a task provides to the ledger and the lockout guard in addition to its request.
 
 use super::TaskContext;
-use crate::apply::run::records::skipped::item_key;
+use crate::apply::run::records::skipped::definition_digest;
 use crate::vars::HostScope;
+use host::unstable::{EnvironmentValues, LoopItem, TaskSource};
 use language::diagnostic::Result;
-use protocol::value::Value;
+use language::locks::lock;
+use protocol::value::{Map, Value};
 use transport::Connection;
 
 impl TaskContext<'_> {
@@ -23,26 +25,47 @@ impl TaskContext<'_> {
     /// Records a task whose condition is false. In a looped include, that says nothing about the
     /// other items.
     pub(crate) fn record_false_condition(&self) {
-        let locals = &self.inherited.locals;
-        let is_include = playbook::short_name(&self.task.action.module).starts_with("include");
-        if locals.is_empty()
-            || is_include
-            || self.task.looped.is_some()
-            || locals.values().any(Value::has_secret)
-        {
-            return self.record_unevaluated();
+        self.record_skips([None].into_iter());
+    }
+
+    /// Records the items that the task's loop has skipped.
+    pub(crate) fn record_skipped_items(&self, items: &[&Value]) {
+        if !items.is_empty() {
+            self.record_skips(items.iter().copied().map(Some));
         }
-        // The same items may be used in another play, or with other parameters.
-        let play = self.run.records.source.stage(self.host).map(|stage| Value::from(stage.play));
-        let parameters = self
-            .inherited
-            .params
-            .iter()
-            .flat_map(|vars| vars.iter())
-            .map(|(_, node)| node.raw_value());
-        self.record_skipped_item(&Value::list(
-            locals.values().cloned().chain(play).chain(parameters),
-        ));
+    }
+
+    fn record_skips<'v>(&self, items: impl Iterator<Item = Option<&'v Value>>) {
+        if !self.run.tracks_skipped_tasks() || self.task_info.handler {
+            return;
+        }
+        self.run.progress.update_declared(self.host, |tasks| {
+            let skip = tasks.entry(self.task, &self.task_info.name, &self.task_info.place);
+            for item in items {
+                skip.add(self.task_info.id, self.describe_item(item, false));
+                item.iter().for_each(|item| skip.add_item_text(&item.redacted().to_string()));
+            }
+        });
+    }
+
+    /// Forgets what the task has skipped, because it was evaluated too early and runs again.
+    pub(crate) fn withdraw_skips(&self) {
+        if self.run.tracks_skipped_tasks() {
+            let definition = definition_digest(self.task);
+            self.run.progress.update_declared(self.host, |tasks| {
+                tasks.0.withdraw(&definition, self.task_info.id)
+            });
+        }
+    }
+
+    /// Describes the items of the enclosing includes, and the task's `own` item.
+    fn describe_item(&self, own: Option<&Value>, is_hidden: bool) -> LoopItem {
+        let locals = &self.inherited.locals;
+        let outer = locals.iter().filter(|(name, _)| {
+            !name.as_str().is_some_and(|name| name.starts_with("ansible_"))
+                && locals.get("ansible_index_var") != Some(*name)
+        });
+        LoopItem::new(outer.map(|(_, item)| item).chain(own), is_hidden)
     }
 
     /// Returns true if a loop filters a registered result. That is a condition: it typically leaves
@@ -62,18 +85,31 @@ impl TaskContext<'_> {
         }) && words().any(is_registered)
     }
 
-    /// Identifies the current item of a loop that may skip items.
-    pub(crate) fn conditional_item_key(&self, scope: &HostScope) -> Option<String> {
-        if scope.hidden || self.task.looped.is_none() || self.inherited.when.is_empty() {
-            return None;
-        }
-        item_key(scope.locals.get(scope.locals.get("ansible_loop_var")?)?)
-    }
-
-    /// Records a loop item that was skipped while other items ran.
-    pub(crate) fn record_skipped_item(&self, item: &Value) {
-        if self.run.tracks_skipped_tasks() && !self.task_info.handler {
-            self.run.progress.record_skipped_item(self.host, self.task, &self.task_info, item);
+    /// Returns the source of a request with these arguments, for the record of `machine`.
+    pub(crate) fn task_source(
+        &self,
+        scope: &HostScope,
+        machine: &str,
+        args: &Map,
+        environment: &[(String, String)],
+    ) -> TaskSource {
+        let item = scope
+            .locals
+            .get("ansible_loop_var")
+            .and_then(|name| scope.locals.get(name))
+            .filter(|_| self.task.looped.is_some() && !self.inherited.when.is_empty());
+        let includes = lock(&self.batch.outline).include_chain(self.task_info.id);
+        TaskSource {
+            definition: Some(definition_digest(self.task)),
+            is_unnamed: self.task.name.is_none(),
+            includes,
+            loop_item: self.describe_item(item, scope.hidden),
+            environment_values: EnvironmentValues::find(
+                language::unstable::read_environment_variables(),
+                args,
+                environment,
+            ),
+            ..self.run.task_source(self.host, machine)
         }
     }
 

@@ -201,19 +201,25 @@ impl Run {
         let mut work = Vec::new();
         for HostDrift { record, reports, .. } in drifts {
             work.extend(work_left::unfinished_runs(record, project, self.inventory_id()));
-            for (kind, name) in reports.iter().flat_map(|report| &report.due_removals) {
+            let due = reports.iter().flat_map(|report| &report.due_removals).map(|resource| {
+                (resource, WorkKind::Removal, "is no longer declared, but still exists")
+            });
+            let undecided = reports.iter().flat_map(|report| &report.undecided).map(|resource| {
+                (
+                    resource,
+                    WorkKind::Undecided,
+                    "may no longer be declared; see `engine project settle`",
+                )
+            });
+            for ((kind, name), work_kind, state) in due.chain(undecided) {
                 // A kind such as `SSH key` has several words.
                 let label = format!("{kind} {name}");
                 if !ignored
                     .iter()
                     .any(|rule| matches(&format!("{} {}", rule.kind, rule.name), &label))
                 {
-                    let message = format!("{label} is no longer declared, but still exists");
-                    work.push(WorkLeft {
-                        host: record.host.clone(),
-                        kind: WorkKind::Removal,
-                        message,
-                    });
+                    let message = format!("{label} {state}");
+                    work.push(WorkLeft { host: record.host.clone(), kind: work_kind, message });
                 }
             }
         }

@@ -5,7 +5,7 @@ use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use futures::future::{BoxFuture, join_all};
 use host::ledger::Query;
-use host::unstable::Adoption;
+use host::unstable::{Adoption, Verdict};
 use indexmap::IndexMap;
 use language::diagnostic::Result;
 use protocol::change::ResourcePattern;
@@ -65,15 +65,17 @@ impl Run {
 
     /// Lists the matching resources that the project manages on each host and did not create. With
     /// `reviewed`, makes the project the owner of those resources.
+    /// With a `settlement`, lists or settles undecided resources instead.
     #[doc(hidden)]
     pub fn adopt<'a>(
         &'a self,
         hosts: &'a [String],
         patterns: &'a [ResourcePattern],
+        settlement: Option<Verdict>,
         reviewed: Option<&'a IndexMap<String, Adoptable>>,
     ) -> BoxFuture<'a, Vec<Result<Adoptable>>> {
         let adopt = |host: &'a String| {
-            self.adopt_on_host(host, patterns, reviewed.and_then(|all| all.get(host)))
+            self.adopt_on_host(host, patterns, settlement, reviewed.and_then(|all| all.get(host)))
         };
         Box::pin(join_all(hosts.iter().map(adopt)))
     }
@@ -82,6 +84,7 @@ impl Run {
         &self,
         host: &str,
         patterns: &[ResourcePattern],
+        settlement: Option<Verdict>,
         reviewed: Option<&Adoptable>,
     ) -> Result<Adoptable> {
         let project = self.options.project.clone().unwrap_or_default();
@@ -90,6 +93,7 @@ impl Run {
             owner: TaskOwner { project, host: record.recorded_name },
             scope: self.scope_on(host),
             patterns: patterns.to_vec(),
+            settlement,
             reviewed: reviewed.map(|resources| resources.keys().cloned().collect()),
         }));
         let mut resources = Adoptable::new();

@@ -8,6 +8,7 @@ mod in_play;
 mod search;
 
 use super::recorded_task_info;
+use super::undo::access::is_access_file;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
@@ -26,12 +27,14 @@ use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::TaskOwner;
+use protocol::model::kind::Kind;
 use protocol::protection::Protection;
 use protocol::wire::{Completion, Permission};
 use remote::unstable::run_request;
 use search::LedgerOrphans;
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// Without `--prune-max`, at most `MAX_REMOVALS` resources are removed from a host. Above
@@ -60,7 +63,19 @@ struct TaskRemovals {
     elapsed: Duration,
 }
 
+fn grants_access(orphan: &Orphan) -> bool {
+    orphan.is_login()
+        || Kind::of(orphan.kind()) == Kind::Port
+        || is_access_file(&orphan.change_name)
+}
+
 impl Run {
+    /// Returns true if a prune has kept resources that may no longer be declared.
+    #[doc(hidden)]
+    pub fn has_undecided_resources(&self) -> bool {
+        self.pruning.has_undecided.load(Ordering::Relaxed)
+    }
+
     /// Removes, or plans to remove, what this project no longer declares on the hosts of its
     /// plays. Does nothing on a host where the run was incomplete.
     pub fn prune(&self) -> BoxFuture<'_, ()> {
@@ -129,12 +144,14 @@ impl HostPruner<'_> {
                 && protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
                 && (self.options.packages || !orphan.is_package())
         });
+        self.warn_about_undecided(due.clone().filter(|orphan| orphan.is_undecided));
         self.run.pruning.with_host(self.host, |state| state.due.extend(due.cloned()));
         if !self.check_removal_limit(ledgers, &protection) {
             return;
         }
+        let mut only_revokes = false;
         for ledger in ledgers {
-            if !self.remove_from(ledger, &protection).await {
+            if !self.remove_from(ledger, &protection, &mut only_revokes).await {
                 return;
             }
         }
@@ -254,6 +271,7 @@ impl HostPruner<'_> {
                 continue;
             }
             match &orphan.retention {
+                _ if orphan.is_undecided => {}
                 Some(retention) if !retention.is_permanent => {
                     self.record_kept(&ledger.redactor, orphan, &retention.reason)
                 }
@@ -267,7 +285,15 @@ impl HostPruner<'_> {
     }
 
     /// Removes the orphans of one ledger. Returns false if the host cannot continue.
-    async fn remove_from(&mut self, ledger: &LedgerOrphans, protection: &Protection) -> bool {
+    ///
+    /// A failure must not leave anybody's access in place. But a service or container that stays still
+    /// needs its files, so after any failure but a user's, `only_revokes` is set and the rest waits.
+    async fn remove_from(
+        &mut self,
+        ledger: &LedgerOrphans,
+        protection: &Protection,
+        only_revokes: &mut bool,
+    ) -> bool {
         let orphans = self.orphans_to_remove(ledger, protection);
         // A request that removes a user first stops that user's agents, so it cannot be batched.
         let batches: Vec<&[Orphan]> = orphans
@@ -294,6 +320,9 @@ impl HostPruner<'_> {
         }
         let mut can_continue = true;
         for batch in batches {
+            if *only_revokes && !batch.iter().any(grants_access) {
+                continue;
+            }
             let Some(task) =
                 tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.is_stopped())
             else {
@@ -309,8 +338,12 @@ impl HostPruner<'_> {
             task.changes.append(&mut result.changes);
             (task.requests_left, task.elapsed) =
                 (task.requests_left - 1, task.elapsed + started_at.elapsed());
-            can_continue = !matches!(result.status, Status::Failed | Status::Unreachable);
-            if !can_continue && !self.run.has_deviated(self.host) {
+            let has_failed = matches!(result.status, Status::Failed | Status::Unreachable);
+            *only_revokes |= has_failed && batch[0].user().is_none();
+            can_continue = result.status != Status::Unreachable
+                && !self.run.has_deviated(self.host)
+                && (self.run.mode.is_apply() || !has_failed);
+            if has_failed && !self.run.has_deviated(self.host) {
                 self.run.progress.remove_from_play(
                     self.host,
                     if result.status == Status::Failed {
@@ -472,6 +505,18 @@ impl HostPruner<'_> {
         planned
             .into_values()
             .for_each(|(task, result)| super::report_result(self.run, task, self.host, result));
+    }
+
+    fn warn_about_undecided<'o>(&self, orphans: impl Iterator<Item = &'o Orphan>) {
+        let labels: Vec<String> = orphans.map(|orphan| orphan.label.clone()).collect();
+        if labels.is_empty() {
+            return;
+        }
+        self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
+        let (labels, _) = self.format_labels(&labels);
+        self.warnings.add_with_hints(self.host,
+format!("the prune is incomplete: a skipped or moved task may still declare {labels}"),
+vec!["decide with `engine project settle --resource 'KIND NAME'` and `--keep` or `--drop`".into()]);
     }
 
     fn warn_about_kept_resources(&self) {

@@ -1,6 +1,6 @@
 //! `engine undo`: reverts runs from the undo data on the hosts. No task or handler runs.
 
-mod access;
+pub(super) mod access;
 mod histories;
 mod timeline;
 
@@ -23,6 +23,7 @@ use language::locks::{lock, read};
 use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::change::Action;
 use protocol::ledger::TaskOwner;
+use protocol::messages::PendingHandler;
 use protocol::model::kind::Kind as ResourceKind;
 use protocol::protection::Protection;
 use protocol::wire::{Completion, Permission};
@@ -123,13 +124,23 @@ impl Run {
         }
         histories.iter().try_for_each(|history| require_unchanged_history(undo, history))?;
         let target = lock(&undo.target).clone();
-        let runs = timeline::select_runs(self, &target, &histories, implicit_host, &read_errors)?;
+        let mut runs =
+            timeline::select_runs(self, &target, &histories, implicit_host, &read_errors)?;
+        if target == UndoTarget::LastApply
+            && undo
+                .failed_attempt
+                .is_some_and(|time| timeline::has_succeeded_before(&histories, &runs, time))
+        {
+            runs.clear();
+            let note = "The last apply failed before it changed these hosts. To revert an earlier one, pass `--to RUN`.";
+            lock(&undo.notes).push(note.to_owned());
+        }
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
         self.list_omitted_hosts(undo, &histories, &runs);
         if target == UndoTarget::LastApply {
             timeline::require_no_later_sibling(&histories, &runs)?;
-            *lock(&undo.notes) = timeline::explain_selection(&histories, &runs);
+            lock(&undo.notes).extend(timeline::explain_selection(&histories, &runs));
         }
         if undo.is_unattended {
             lock(&undo.notes).extend(timeline::explain_earlier_attempts(&histories, &runs));
@@ -208,15 +219,15 @@ fn require_unchanged_history(
 }
 
 impl<'a> HostUndo<'a> {
-    /// Decides which resources the steps must leave alone. Returns false if no step may run.
-    async fn assess(&mut self) -> bool {
+    /// Decides which resources the steps must leave alone. Returns `None` if that fails.
+    async fn find_holds(&mut self) -> Option<Holds> {
         let assessments = match self.collect_assessments().await {
             Ok(assessments) => assessments,
             Err(error) => {
                 self.run.report_unread_ledger(&self.history.host, &error);
                 let reason = "its undo data could not be checked".to_owned();
                 self.not_undone.entry(reason).or_default().insert("everything".to_owned());
-                return false;
+                return None;
             }
         };
         let holds = Holds::decide(&assessments);
@@ -224,6 +235,12 @@ impl<'a> HostUndo<'a> {
         for (label, reason) in holds.reasons() {
             self.not_undone.entry(reason).or_default().insert(label);
         }
+        Some(holds)
+    }
+
+    /// Returns false if no step may run.
+    async fn assess(&mut self) -> bool {
+        let Some(holds) = self.find_holds().await else { return false };
         if self.undo.is_unattended
             && (holds.is_partial()
                 || self.history.lacks_data(self.run_ids)
@@ -245,7 +262,8 @@ impl<'a> HostUndo<'a> {
             assessments.push(run.query_ledger::<StepAnswer>(login, &query).await?.assessment);
         }
         let logins = self.history.logins();
-        if logins.len() > 1 {
+        // A second assessment follows the removals, and some of these users may be gone.
+        if logins.len() > 1 && !self.has_failed {
             self.context.set_removals(&assessments);
             let query = self.query(UndoStep::FindOwners);
             for login in logins {
@@ -270,10 +288,10 @@ impl<'a> HostUndo<'a> {
         if !self.assess().await {
             return;
         }
+        self.run_step_as_all_users("stop services", UndoStep::StopServices).await;
+        self.run_step_as_all_users("remove new paths", UndoStep::RemovePaths).await;
+        self.restore_accounts().await;
         for (name, step) in [
-            ("stop services", UndoStep::StopServices),
-            ("remove new paths", UndoStep::RemovePaths),
-            ("restore accounts", UndoStep::RestoreAccounts),
             ("restore paths", UndoStep::RestorePaths),
             ("restore settings", UndoStep::RestoreSettings),
             ("restore packages", UndoStep::RestorePackages),
@@ -282,20 +300,65 @@ impl<'a> HostUndo<'a> {
         }
         // An unfinished undo may have restored files without restarting their services.
         let should_restart = self.has_changed || self.history.ends_with_unfinished_undo();
+        if should_restart {
+            self.leave_handlers_pending();
+        }
         self.run_step_as_all_users("start services", UndoStep::StartServices(should_restart)).await;
         self.run_step_as_all_users(
             "restore the firewall",
             UndoStep::RestoreFirewall(should_restart),
         )
         .await;
-        let users = std::mem::take(&mut self.new_users);
-        self.logins.retain(|(user, _)| users.iter().all(|(_, new)| new != user));
-        let removals = users.into_iter().map(|(login, user)| (login, UndoStep::RemoveUser(user)));
-        let removals: Vec<(&Login, UndoStep)> = removals.collect();
-        self.run_step("remove new users", removals).await;
+        self.remove_new_users("remove new users").await;
         self.run_step_as_all_users("remove new groups", UndoStep::RemoveGroups).await;
         let packages = UndoStep::RemovePackages(self.undo.removes_packages);
         self.run_step_as_all_users("remove new packages", packages).await;
+    }
+
+    /// Restores accounts, after removing the new users that have taken their IDs.
+    async fn restore_accounts(&mut self) {
+        let leaving = self
+            .logins
+            .iter()
+            .filter(|(user, _)| self.new_users.iter().any(|(_, new)| new == user));
+        let requests = leaving.map(|(_, login)| (*login, UndoStep::RestorePaths)).collect();
+        self.run_step("restore paths as new users", requests).await;
+        self.remove_new_users("free reused IDs").await;
+        self.run_step_as_all_users("restore accounts", UndoStep::RestoreAccounts).await;
+        if self.has_failed && self.exit_reason.is_none() {
+            // An ID may still be taken, and its holder must not get the files of the former owner.
+            self.context.keep_id_holders();
+            if self.find_holds().await.is_none() {
+                self.exit_reason = Some(HostExit::Failed);
+            }
+        }
+    }
+
+    async fn remove_new_users(&mut self, step_name: &str) {
+        let users = std::mem::take(&mut self.new_users);
+        self.logins.retain(|(user, _)| users.iter().all(|(_, new)| new != user));
+        let removals = users.into_iter().map(|(login, user)| (login, UndoStep::RemoveUser(user)));
+        self.run_step(step_name, removals.collect()).await;
+    }
+
+    /// Makes the host record the handlers that the runs have used and the undo cannot repeat.
+    fn leave_handlers_pending(&mut self) {
+        let host = &self.history.host;
+        let runs = self.history.runs_with_undo_data().filter(|run| self.run_ids.contains(&run.id));
+        for handler in runs.flat_map(|run| &run.ends).flat_map(|end| &end.handlers) {
+            let reason =
+                "pending; until the next apply, a service may use the undone configuration";
+            self.not_undone
+                .entry(reason.to_owned())
+                .or_default()
+                .insert(format!("handler `{}`", handler.handler));
+            let pending = PendingHandler {
+                host: host.clone(),
+                run: self.run.undo_id().to_owned(),
+                ..handler.clone()
+            };
+            self.run.records.ledger_usage.record_handler(host, vec![pending], true);
+        }
     }
 
     /// Runs one undo step as each user who has changes to revert.

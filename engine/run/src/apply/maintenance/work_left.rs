@@ -28,6 +28,8 @@ pub enum WorkKind {
     UnfinishedRun,
     /// A resource that was to be pruned still exists.
     Removal,
+    /// A prune could not tell whether a resource is still declared.
+    Undecided,
     /// Other hosts have a newer commit.
     OlderCommit,
 }

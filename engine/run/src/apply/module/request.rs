@@ -180,6 +180,9 @@ pub(crate) async fn send_with_journal_step(
         }
         (false, _) => (Mode::Check { is_declared_read_only }, Permission::ReadOnly),
     };
+    let source = record
+        .as_ref()
+        .map(|_| Encoded::new(&ctx.task_source(scope, machine, &args, &environment)));
     let args = args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect();
     let written_name =
         ctx.task.name.as_ref().and_then(|name| name.as_str()).unwrap_or(&ctx.task.action.module);
@@ -198,9 +201,7 @@ pub(crate) async fn send_with_journal_step(
         } else {
             Vec::new()
         },
-        source: record.as_ref().map(|_| {
-            Encoded::new(&ctx.run.task_source(ctx.host, machine, ctx.conditional_item_key(scope)))
-        }),
+        source,
         role: record.as_ref().and(ctx.inherited.role.as_ref()).map(|role| role.name.clone()),
         record,
         has_secrets: secret,

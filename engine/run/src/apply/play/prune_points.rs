@@ -25,8 +25,8 @@ pub(crate) fn is_command(step: &Step) -> bool {
 }
 
 pub(crate) fn may_start_unit(step: &Step) -> bool {
-    playbook::controller_actions::traits(step.module()).controls_systemd_units
-        || step.module() == "systemd_unit"
+    let traits = playbook::controller_actions::traits(step.module());
+    traits.controls_systemd_units || traits.defines_systemd_unit
 }
 
 /// Returns the point that precedes a step, if there is one.

@@ -5,6 +5,7 @@
 //! one for the task. Line numbers and most arguments are left out, because users edit the playbook
 //! between a failed run and the next.
 
+use super::records::skipped::definition_digest;
 use crate::graph::check::has_template;
 use crate::graph::{Step, StepKind};
 use language::yaml::Node;
@@ -56,12 +57,19 @@ pub(crate) struct PlayOutline {
     /// By the include's step ID.
     included: HashMap<u32, Vec<Included>>,
     keys: HashMap<u32, Arc<str>>,
+    /// For each included step, the digests of the includes that led to it.
+    include_chains: HashMap<u32, Arc<[String]>>,
 }
 
 impl PlayOutline {
     pub(crate) fn new(steps: &[Arc<Step>]) -> PlayOutline {
         let mut keys = HashMap::new();
-        PlayOutline { steps: assign_keys(steps, "", &mut keys), included: HashMap::new(), keys }
+        PlayOutline {
+            steps: assign_keys(steps, "", &mut keys),
+            included: HashMap::new(),
+            keys,
+            include_chains: HashMap::new(),
+        }
     }
 
     /// Removes the steps that `--start-at-task` skips.
@@ -79,9 +87,19 @@ impl PlayOutline {
         hosts: &[Arc<str>],
     ) {
         let Some(key) = self.key(include.id) else { return };
+        let chain: Arc<[String]> = self
+            .include_chain(include.id)
+            .into_iter()
+            .chain(include.task().map(|task| definition_digest(task)))
+            .collect();
+        self.include_chains.extend(steps.iter().map(|step| (step.id, chain.clone())));
         let steps = assign_keys(steps, &format!("{key}[{item_index}]"), &mut self.keys);
         let hosts = hosts.iter().cloned().collect();
         self.included.entry(include.id).or_default().push(Included { hosts, steps });
+    }
+
+    pub(crate) fn include_chain(&self, step_id: u32) -> Vec<String> {
+        self.include_chains.get(&step_id).map(|chain| chain.to_vec()).unwrap_or_default()
     }
 
     pub(crate) fn key(&self, step_id: u32) -> Option<Arc<str>> {

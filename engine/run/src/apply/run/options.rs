@@ -71,6 +71,8 @@ pub struct RunOptions {
     pub targets: Vec<TargetFilter>,
     /// `--prune`: whether and how undeclared resources are removed.
     pub prune: Option<PruneSettings>,
+    /// True for the saved plan of an earlier release, whose removals and their handlers come last.
+    pub prunes_after_plays: bool,
     /// `--resume`: if true, resume the project's last interrupted run.
     pub resumes: bool,
     /// How long the run waits for a host that another run has locked.

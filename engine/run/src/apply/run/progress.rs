@@ -556,15 +556,16 @@ impl Progress {
         self.with_host(host, |h| h.declared.record_skipped(task, name, location));
     }
 
-    /// Records a loop item that was skipped while other items ran.
-    pub(crate) fn record_skipped_item(
-        &self,
-        host: &str,
-        task: &Task,
-        name: &TaskInfo,
-        item: &protocol::value::Value,
-    ) {
-        self.with_host(host, |h| h.declared.record_skipped_item(task, name, item));
+    /// Updates the tasks that were seen but not run.
+    pub(crate) fn update_declared(&self, host: &str, update: impl FnOnce(&mut DeclaredTasks)) {
+        self.with_host(host, |h| update(&mut h.declared));
+    }
+
+    /// Returns the names by which a handler was notified.
+    pub(crate) fn notified_names(&self, host: &str, handler: usize) -> Vec<String> {
+        self.with_host(host, |h| {
+            h.names_by_handler.get(&handler).into_iter().flatten().cloned().collect()
+        })
     }
 
     /// The tasks that were seen but not run.

@@ -11,6 +11,7 @@ use plan::event::{TaskInfo, TaskResult};
 use protocol::hash_map::HashMap;
 use protocol::model::resource::ResourceId;
 use std::collections::{BTreeSet, HashSet};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// Prunes a host before a step, or without a step at the end of a batch.
@@ -23,6 +24,8 @@ pub(crate) struct Pruning {
     pub(crate) in_play: OnceLock<PruneInPlay>,
     /// The batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
+    /// True if a resource stays only because the run cannot tell whether it is still declared.
+    pub(crate) has_undecided: AtomicBool,
     hosts: Mutex<HashMap<String, HostPruning>>,
 }
 

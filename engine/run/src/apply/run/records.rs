@@ -8,6 +8,7 @@ mod keys;
 pub(crate) mod ledger;
 mod partial_plays;
 pub(crate) mod queries;
+mod renames;
 pub(crate) mod skipped;
 pub(crate) mod source;
 pub(crate) mod takeover;

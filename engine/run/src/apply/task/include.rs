@@ -65,6 +65,10 @@ pub(crate) async fn request_include(
             }
             TaskOutcome { cannot_be_ignored: true, ..failed_outcome(ctx, &error) }
         }
+        // A loop records which items it skipped.
+        Ok(IncludeDecision::Skipped(condition)) if ctx.task.looped.is_some() => {
+            TaskOutcome::skipped(condition)
+        }
         Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
         Ok(IncludeDecision::Unknown(reason)) => {
             let outcome = TaskOutcome::unknown(&ctx.task_info.name, reason);
@@ -161,12 +165,16 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
             )));
         }
         Err(error) => match ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope) {
-            Ok((Condition::False, condition)) => return Ok(IncludeDecision::Skipped(condition)),
+            Ok((Condition::False, condition)) => {
+                ctx.record_false_condition();
+                return Ok(IncludeDecision::Skipped(condition));
+            }
             _ => return Err(error),
         },
     };
     let control = ctx.read_loop_control()?;
     let (mut include_requests, mut skipped, mut ignored_error) = (Vec::new(), None, None);
+    let mut skipped_items = Vec::new();
     for item_index in 0..items.len() {
         let locals = control.loop_variables(&items, item_index);
         let scope = ctx.scope.with_locals(locals.clone());
@@ -193,14 +201,16 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
                     ..request
                 }));
             }
-            IncludeDecision::Skipped(condition) => skipped = Some(condition),
+            IncludeDecision::Skipped(condition) => {
+                skipped = Some(condition);
+                skipped_items.push(&items[item_index]);
+            }
             unknown_or_unloadable => return Ok(unknown_or_unloadable),
         }
     }
-    if skipped.is_some() || ignored_error.is_some() {
-        ctx.record_unevaluated();
-    }
+    ctx.record_skipped_items(&skipped_items);
     if let Some(error) = ignored_error {
+        ctx.record_unevaluated();
         return Ok(IncludeDecision::PartlyRequested(include_requests, error));
     }
     Ok(match (include_requests.is_empty(), skipped) {

@@ -7,10 +7,14 @@ use crate::apply::outcome::TaskOutcome;
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::Action;
+use protocol::messages::PendingHandler;
 
 /// Records a finished task as irreversible if it reports a command, or a change that it does not
 /// describe.
 pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
+    if ctx.task_info.handler && ctx.run.mode.is_apply() {
+        record_handler(ctx, outcome);
+    }
     let has_changed = outcome.changed == Changed::Yes;
     let may_have_changed = outcome.status == Status::Failed && ctx.task.changed_when.is_none();
     if !ctx.run.mode.is_apply() || outcome.is_replayed || !(has_changed || may_have_changed) {
@@ -20,15 +24,34 @@ pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcom
     let is_opaque = outcome.changes.is_empty() && module_may_change_host(module)
         || controller_actions::traits(module).writes_controller_files;
     let reason = if outcome.changes.iter().any(|change| change.action == Action::Run) {
-        if ctx.task_info.handler {
-            "these handlers ran commands; if one reloads a service, reload that service yourself"
-        } else {
-            "commands and external modules cannot be undone"
-        }
+        "commands and external modules cannot be undone"
     } else if has_changed && is_opaque {
         "the host did not record what these tasks changed"
     } else {
         return;
     };
     ctx.run.record_irreversible(ctx.host, &ctx.task_info.name, reason);
+}
+
+/// Records a handler that an undo cannot repeat, so that the undo can leave it pending.
+fn record_handler(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
+    let names = ctx.handler_index.map(|index| ctx.run.progress.notified_names(ctx.host, index));
+    let to_pending = |handler| PendingHandler {
+        host: ctx.host.to_owned(),
+        play: ctx.batch.instance.name.clone(),
+        handler,
+        run: String::new(),
+    };
+    let module = short_name(&ctx.task.action.module);
+    // An undo repeats only the restarts of services. `changed_when` may hide a command.
+    let traits = controller_actions::traits(module);
+    let is_unrepeatable = outcome.status != Status::Skipped
+        && !traits.manages_service
+        && (traits.runs_command
+            || outcome.changes.iter().any(|change| change.action == Action::Run)
+            || outcome.changed == Changed::Yes
+                && !traits.owns_files
+                && module_may_change_host(module));
+    let notifications = names.into_iter().flatten().map(to_pending).collect();
+    ctx.run.records.ledger_usage.record_handler(ctx.host, notifications, is_unrepeatable);
 }

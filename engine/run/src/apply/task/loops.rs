@@ -347,12 +347,11 @@ impl TaskContext<'_> {
             .map(|(item, _)| item);
         let skipped: Vec<&Value> = skipped.collect();
         if outcomes.len() < items.len() && self.start().await
-            || !items.is_empty() && skipped.len() == items.len()
             || self.filters_registered_result(task_loop)
         {
             self.record_unevaluated();
         } else {
-            skipped.into_iter().for_each(|item| self.record_skipped_item(item));
+            self.record_skipped_items(&skipped);
         }
         Ok(combine_items(outcomes, failure_ignored))
     }

@@ -1,9 +1,10 @@
-//! `engine project adopt`: makes a project the owner of resources that existed before it managed
-//! them.
+//! Records what only the user can decide: that a project owns resources that it did not create
+//! (`engine project adopt`), or whether it still declares them (`engine project settle`).
 
-use super::model::{Ledger, Origin, RemovalPolicy, ResourceRecord, digest};
+use super::model::{Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus, digest};
 use super::source::RunScope;
 use super::storage;
+use super::verdict::Verdict;
 use protocol::change::ResourcePattern;
 use protocol::ledger::TaskOwner;
 use protocol::model::resource::ResourceId;
@@ -20,6 +21,8 @@ pub struct Adoption {
     pub scope: RunScope,
     /// Selects resources among those that the project's tasks name.
     pub patterns: Vec<ResourcePattern>,
+    /// If set, undecided resources are settled with this verdict, and nothing is adopted.
+    pub settlement: Option<Verdict>,
     /// The keys of the resources to adopt. With `None`, the candidates are only listed.
     pub reviewed: Option<BTreeSet<String>>,
 }
@@ -49,24 +52,31 @@ impl Adoption {
         for deployment in
             ledger.deployments.iter_mut().filter(|other| other.host == self.owner.host)
         {
+            let undecided: HashSet<ResourceId> =
+                deployment.undecided_ids().into_iter().cloned().collect();
+            let is_own = |task: &TaskRecord| {
+                (deployment.project == self.owner.project || task.is_in_any(&self.scope.playbooks))
+                    && !task.is_delegated()
+                    && self.scope.covers_inventory(&task.source.inventory)
+            };
             let named: HashSet<&ResourceId> = deployment
                 .tasks
                 .iter()
-                .filter(|task| {
-                    deployment.project == self.owner.project
-                        || task.is_in_any(&self.scope.playbooks)
-                })
-                .filter(|task| {
-                    !task.is_delegated() && self.scope.covers_inventory(&task.source.inventory)
-                })
+                .filter(|task| is_own(task))
                 .flat_map(|task| task.primary_claims().map(|claim| &claim.id))
                 .collect();
+            let mut selected = HashSet::new();
             for (id, entry) in &mut deployment.resources {
                 let key = digest(format!("{id:?}"));
                 // A kind such as `SSH key` has several words.
                 let label = format!("{} {}", entry.kind, entry.name);
+                let is_candidate = if self.settlement.is_some() {
+                    undecided.contains(id)
+                } else {
+                    is_adoptable(id, entry)
+                };
                 if named.contains(id)
-                    && is_adoptable(id, entry)
+                    && is_candidate
                     && self
                         .patterns
                         .iter()
@@ -75,9 +85,49 @@ impl Adoption {
                 {
                     entry.origin = Origin::Created;
                     adopted.insert(key, label);
+                    selected.insert(id.clone());
                 }
+            }
+            if let Some(verdict) = self.settlement {
+                let mut settled = Vec::new();
+                for task in
+                    deployment.tasks.iter_mut().filter(|task| task.is_undecided && is_own(task))
+                {
+                    settled.extend(split_off_settled(task, &selected, &undecided, verdict));
+                }
+                deployment.tasks.retain(|task| !task.is_undecided || !task.claims.is_empty());
+                deployment.tasks.extend(settled);
             }
         }
         adopted
     }
+}
+
+/// Moves a task's `selected` resources to a settled copy of the task. Its by-products, such as a
+/// user's home, follow the last of its `undecided` resources.
+fn split_off_settled(
+    task: &mut TaskRecord,
+    selected: &HashSet<ResourceId>,
+    undecided: &HashSet<ResourceId>,
+    verdict: Verdict,
+) -> Option<TaskRecord> {
+    let mut claims: Vec<_> =
+        task.claims.extract_if(.., |claim| selected.contains(&claim.id)).collect();
+    if claims.is_empty() {
+        return None;
+    }
+    if !task.claims.iter().any(|claim| undecided.contains(&claim.id)) {
+        claims.splice(..0, std::mem::take(&mut task.claims));
+    }
+    let status = match task.status.clone() {
+        TaskStatus::Skipped(since) if verdict == Verdict::Dropped => TaskStatus::Dropped(since),
+        status => status,
+    };
+    Some(TaskRecord {
+        claims,
+        status,
+        is_undecided: false,
+        settlement: Some(verdict),
+        ..task.clone()
+    })
 }

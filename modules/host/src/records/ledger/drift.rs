@@ -55,6 +55,10 @@ pub struct DriftReport {
     #[doc(hidden)]
     #[serde(default)]
     pub due_removals: Vec<(String, String)>,
+    /// The kind and name of each resource for which a prune could not tell whether it is declared.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub undecided: Vec<(String, String)>,
     /// The names of delegated tasks, and the machines that have their records.
     #[doc(hidden)]
     #[serde(default)]
@@ -322,6 +326,13 @@ impl Ledger {
                 report.has_records = true;
                 self.check_deployment(host, modules, &checked, &mut report);
                 report.due_removals.extend(self.due_removals(host, &checked, inventory));
+                let (undecided, mut containers) =
+                    (checked.undecided_ids(), PartIndexCache::default());
+                for (id, entry) in &checked.resources {
+                    if undecided.contains(id) && containers.may_exist(host, &checked, id, entry) {
+                        report.undecided.push((entry.kind.clone(), entry.name.clone()));
+                    }
+                }
             }
         }
         report.pending_handlers = pending_handlers::load(false);

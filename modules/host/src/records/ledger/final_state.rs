@@ -136,9 +136,9 @@ impl<'r> RunActivity<'r> {
                 }
                 (Some(activity), None) if activity.is_declared && id.part.is_some() => {
                     containers.find(host, deployment, id).map(|found| {
-                        entry.content = found
-                            .and_then(|found| found.text())
-                            .map(|text| RecordedContent::of_text(&text, entry.secret));
+                        entry.content = found.and_then(|found| found.text()).map(|text| {
+                            RecordedContent::of_text(&text, entry.secret || entry.omits_text)
+                        });
                         entry.content.is_some()
                     })
                 }

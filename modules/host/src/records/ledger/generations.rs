@@ -216,7 +216,7 @@ impl Ledger {
             forget_undeclared(deployment, &own);
             for orphan in &report.scope.due_removals {
                 if let Some(entry) = deployment.resources.get_mut(&orphan.id) {
-                    entry.is_removal_due = true;
+                    (entry.is_removal_due, entry.is_undecided) = (true, orphan.is_undecided);
                 }
             }
             let is_complete =

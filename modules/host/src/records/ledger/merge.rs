@@ -1,5 +1,6 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
+use super::loop_item::short_digest;
 use super::membership;
 use super::model::{
     Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceRecord,
@@ -9,6 +10,7 @@ use super::queries::RunReport;
 use super::skipped::{RecordedTask, file_of};
 use super::source::{RunScope, may_be_same_inventory};
 use super::tracker::{Declaration, Finding};
+use super::verdict::{Evidence, Verdict};
 use indexmap::IndexMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::model::kind::Kind;
@@ -125,7 +127,10 @@ impl Deployment {
         let host_run =
             run.hosts.iter().find(|host| host.host == self.host && run.project == self.project);
         let is_complete = host_run.is_some_and(|host| host.complete);
-        let skipped_items = report.skipped.skipped_items();
+        let skips =
+            Some(report.skipped.counts()).filter(|counts| is_complete && !counts.is_empty());
+        let skips_key = skips.as_ref().map(|counts| short_digest(&format!("{counts:?}")));
+        self.skips.extend(skips_key.clone().zip(skips));
         let mut predecessors = Predecessors::new(&self.tasks, &report.scope, declarations);
         // The same task may run several times, as with `until`. Its record is at its last position.
         let mut tasks: IndexMap<(&str, &str, usize), (TaskRecord, usize)> = IndexMap::new();
@@ -151,11 +156,21 @@ impl Deployment {
             let mut task =
                 build_task_record(declaration, repeated.as_ref().or(predecessor), &run.id);
             task.clone_id.clone_from(&run.clone);
-            task.skipped_items = skipped_items.digest_at(&task.place);
+            task.skips = if is_complete {
+                skips_key.clone()
+            } else {
+                predecessor
+                    .filter(|old| {
+                        old.status == TaskStatus::Declared
+                            && old.source.definition == task.source.definition
+                    })
+                    .and_then(|old| old.skips.clone())
+            };
             tasks.insert(key, (task, position));
         }
         let (tasks, positions): (Vec<TaskRecord>, Vec<usize>) = tasks.into_values().unzip();
         let replaced = Replacements::new(&tasks);
+        let evidence = Evidence::new(&report.skipped, &tasks);
         update_delegated_tasks(&mut self.tasks, &tasks, report);
         for task in
             self.tasks.iter_mut().filter(|task| report.covers_task(task) && !task.is_delegated())
@@ -172,11 +187,6 @@ impl Deployment {
                 module: Some(&task.module),
                 resource_names,
             };
-            let is_skipped = || {
-                report.skipped.may_contain(&recorded)
-                    || skipped_items.may_contain(&recorded, task.skipped_items.as_ref())
-                        && !report.skipped.rules_out_item(&recorded, task.source.item.as_ref())
-            };
             let since = match &task.status {
                 TaskStatus::Declared => run.id.clone(),
                 TaskStatus::Skipped(since) | TaskStatus::Dropped(since) => since.clone(),
@@ -188,10 +198,20 @@ impl Deployment {
                 || task.status == TaskStatus::Declared && replaced.contains(task)
             {
                 let is_superseded = is_rerun || replaced.has_all_claims_of(task);
-                task.status = if !is_superseded && is_skipped() {
-                    TaskStatus::Skipped(since)
+                let verdict = if is_superseded || report.scope.is_destroy {
+                    Verdict::Dropped
                 } else {
+                    evidence.judge(
+                        task,
+                        &recorded,
+                        task.skips.as_ref().and_then(|key| self.skips.get(key)),
+                    )
+                };
+                task.is_undecided = verdict == Verdict::Undecided;
+                task.status = if verdict == Verdict::Dropped {
                     TaskStatus::Dropped(since)
+                } else {
+                    TaskStatus::Skipped(since)
                 };
             }
             if task.version1_resources.is_some() && is_rerun {
@@ -317,7 +337,7 @@ fn update_entry(
     if std::mem::take(&mut entry.is_reverted) {
         entry.origin = origin;
     }
-    entry.is_removal_due = false;
+    (entry.is_removal_due, entry.is_undecided) = (false, false);
     if finding.sets_content || id.part.is_some() {
         entry.restored_contents.clear();
     }
@@ -341,6 +361,7 @@ fn update_entry(
     entry.secret = finding.secret || entry.secret && !finding.sets_content;
     entry.hides_diff =
         declaration.task.hides_diff || entry.hides_diff && id.is_path() && !finding.sets_content;
+    entry.omits_text = declaration.has_environment_values && id.part.is_some();
     entry.absent = finding.absent;
     if finding.secret_components.is_some() || entry.secret_components.is_none() {
         entry.name.clone_from(&finding.name);

@@ -1,7 +1,9 @@
 //! The data in `ledger.json`, format 2.
 
 use super::generations::RunOutcome;
+use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
+use super::verdict::Verdict;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::ledger::TaskOwner;
@@ -11,7 +13,7 @@ pub(super) use protocol::protection::is_path_kind;
 use protocol::unstable::private_keys;
 use protocol::value::Map;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
 
 pub(super) const VERSION: u32 = 2;
@@ -102,6 +104,9 @@ pub(super) struct Deployment {
     /// would prune them if they were in `tasks`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) received_tasks: Vec<TaskRecord>,
+    /// What the runs that recorded the tasks have skipped, by `TaskRecord::skips`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) skips: BTreeMap<String, SkipCounts>,
     /// In the order in which they last ran.
     pub(super) tasks: Vec<TaskRecord>,
     #[serde(with = "super::ids")]
@@ -125,12 +130,18 @@ pub(super) struct ResourceRecord {
     /// True if a prune was to remove it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_removal_due: bool,
+    /// True if the last prune could not tell whether a task still declares it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_undecided: bool,
     /// True if the last task declared that the resource must not exist.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) absent: bool,
     /// True if the content is secret.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) secret: bool,
+    /// True if its text has a value from the controller's environment, and is stored only as a digest.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) omits_text: bool,
     /// True if it holds text from a task with `diff: false`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) hides_diff: bool,
@@ -263,7 +274,22 @@ pub(super) struct TaskRecord {
     /// The play and name of each handler that it notifies.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) handlers: Vec<(String, String)>,
-    /// The digest of the items that its loop skipped.
+    /// The key in `Deployment::skips` of what its run has skipped.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) skips: Option<String>,
+    /// True if it counts as skipped only because no run could rule that out.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_undecided: bool,
+    /// The user's answer in that case.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) settlement: Option<Verdict>,
+    /// True if it was taken over from a playbook that no longer exists.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_lost_playbook: bool,
+    /// True if it copies from files on the host, but `args` does not say which.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_unrecorded_source: bool,
+    /// Only from earlier releases: the digest of the items that its loop skipped.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) skipped_items: Option<String>,
     pub(super) check: DriftCheck,
@@ -420,6 +446,16 @@ impl Deployment {
         self.declared_tasks().flat_map(|task| &task.claims).map(|claim| &claim.id).collect()
     }
 
+    /// Returns the resources that wait for `engine project settle`.
+    pub(super) fn undecided_ids(&self) -> HashSet<&ResourceId> {
+        let claims =
+            self.tasks.iter().filter(|task| task.is_undecided).flat_map(|task| &task.claims);
+        claims
+            .map(|claim| &claim.id)
+            .filter(|id| self.resources.get(*id).is_some_and(|entry| entry.is_undecided))
+            .collect()
+    }
+
     /// Removes resources from the record, and the tasks that are left without any.
     pub(super) fn forget(&mut self, ids: &HashSet<ResourceId>) {
         self.tasks.retain_mut(|task| {
@@ -438,6 +474,9 @@ impl Deployment {
         let containers: HashSet<ResourceId> =
             claimed.iter().filter_map(|id| id.container()).collect();
         self.resources.retain(|id, _| claimed.contains(id) || containers.contains(id));
+        let used: HashSet<&String> =
+            self.tasks.iter().filter_map(|task| task.skips.as_ref()).collect();
+        self.skips.retain(|key, _| used.contains(key));
     }
 
     /// Moves each path for which `new_path` returns a value. If two entries end up with the same

@@ -20,7 +20,7 @@ use crate::files::display_path;
 use indexmap::IndexMap;
 use protocol::ledger::Run;
 use protocol::model::kind::{Kind, Mechanism};
-use protocol::model::resource::ResourceId;
+use protocol::model::resource::{FilePartKind, ResourceId};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::ffi::OsString;
@@ -54,6 +54,10 @@ pub struct Orphan {
     pub(super) record: TaskRecord,
     /// True for the file of a systemd unit that a task still declares.
     pub(super) is_unit_declared: bool,
+    /// True if it is kept only because the run cannot tell whether a task still declares it.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub is_undecided: bool,
 }
 
 /// Why an orphan is kept.
@@ -95,6 +99,16 @@ impl Orphan {
     /// Returns true if its `change_name` is a secret as a whole.
     pub fn has_secret_name(&self) -> bool {
         !self.id.kind().is_path() && self.entry.has_masked_name(&self.id)
+    }
+
+    /// Returns true for a user, a membership, an SSH key or a password.
+    #[doc(hidden)]
+    pub fn is_login(&self) -> bool {
+        self.user().is_some()
+            || self.kind() == membership::KIND
+            || self.id.part.as_ref().is_some_and(|part| {
+                matches!(part.kind, Some(FilePartKind::SshKey | FilePartKind::Password))
+            })
     }
 
     /// Returns its identity.
@@ -416,10 +430,18 @@ impl OrphanSearch<'_> {
             return None;
         }
         let is_companion = claim.incidental && task.primary_claims().next().is_some();
+        let mut is_undecided = false;
         let retention = if self.skipped.requires(host, &mut self.containers, deployment, id) {
             if entry.origin != Origin::Created || is_companion {
                 return None;
             }
+            // The answer matters only for what prune would then remove.
+            is_undecided = claims.iter().any(|(task, _)| task.is_undecided)
+                && !claims.iter().any(|(task, _)| {
+                    matches!(task.status, TaskStatus::Skipped(_)) && !task.is_undecided
+                })
+                && !claim.incidental
+                && self.retention(host, modules, id, entry, task).is_none();
             Some(Retention::temporary("its task still exists, but this run did not evaluate it"))
         } else {
             self.retention(host, modules, id, entry, task)
@@ -441,6 +463,7 @@ impl OrphanSearch<'_> {
             change_name: change_name(host, container.unwrap_or((id, entry))),
             handlers: handlers.into_iter().cloned().collect(),
             retention,
+            is_undecided,
             is_companion,
             is_created: entry.origin == Origin::Created && entry.kind != EDIT_KIND,
             id: id.clone(),
@@ -454,6 +477,7 @@ impl OrphanSearch<'_> {
                     .args
                     .clone()
                     .filter(|_| needs_arguments && entry.kind() != Kind::Package),
+                has_unrecorded_source: task.has_unrecorded_source,
                 environment: task.environment.clone(),
                 directory: task.directory.clone(),
                 task_id: task.task_id.clone(),

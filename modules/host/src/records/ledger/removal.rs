@@ -385,8 +385,7 @@ fn remove_path(
         return Ok(Some(Retention::temporary(reason)));
     }
     let path_as_written = path_for_change(host, orphan, path);
-    let is_from_unit_module =
-        orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
+    let is_from_unit_module = (modules.traits)(&orphan.record.module).defines_systemd_unit;
     let unit =
         unit_name(path).filter(|_| orphan.entry.kind() != Kind::Directory && host.runs_systemd());
     match (
@@ -395,7 +394,7 @@ fn remove_path(
     ) {
         (Some(mut args), _) => {
             args.insert("state".into(), "absent".into());
-            (modules.run)(host, "systemd_unit", &args)?;
+            (modules.run)(host, &orphan.record.module, &args)?;
         }
         // A template unit cannot be stopped itself, and a declared unit has another file now.
         (None, Some(unit))

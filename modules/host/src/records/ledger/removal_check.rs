@@ -1,5 +1,6 @@
 //! What undo, prune and destroy check before they remove a resource: that no installed package needs
-//! it, and that it is not the last copy of a file.
+//! it, and that it is not the last copy of a file. A rollback script can neither ask nor stop, so it
+//! saves what may be a last copy.
 
 mod packages;
 
@@ -8,11 +9,13 @@ pub(super) use packages::package_that_needs;
 use super::model::TaskRecord;
 use super::policy::bool_argument;
 use super::prune::{Orphan, Retention};
+use super::tracker::size_and_mtime;
 use crate::Host;
+use crate::command::quoted;
 use formats::digest::CONTENT_ALGORITHM;
 use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 pub(super) const LAST_COPY_REASON: &str = "it may be the last copy of";
 
@@ -36,8 +39,11 @@ pub(super) fn check_orphan(
         return Ok(Some(Retention::permanent(needed_by(&package))));
     }
     match copy_source(&orphan.record) {
-        Some(source) if kind == Kind::File && !has_original(host, &path, source)? => {
+        Some(source) if kind == Kind::File && !has_original(host, &path, source) => {
             Ok(Some(Retention::permanent(format!("{LAST_COPY_REASON} {source}"))))
+        }
+        None if kind == Kind::File && orphan.record.has_unrecorded_source => {
+            Ok(Some(Retention::permanent(format!("{LAST_COPY_REASON} its source"))))
         }
         _ => Ok(None),
     }
@@ -50,17 +56,51 @@ pub(super) fn copy_source(task: &TaskRecord) -> Option<&str> {
 }
 
 /// Returns true if `source`, or a file below it, still has what was copied to `copy`.
-fn has_original(host: &mut Host, copy: &Path, source: &str) -> Result<bool, ModuleError> {
+fn has_original(host: &mut Host, copy: &Path, source: &str) -> bool {
     let source = host.expand_home(source);
     let tails = copy.ancestors().skip(1).filter_map(|directory| copy.strip_prefix(directory).ok());
-    let candidates: Vec<PathBuf> = tails.map(|tail| source.join(tail)).collect();
-    let resolved = candidates.iter().chain([&source]).filter_map(|path| path.canonicalize().ok());
+    tails
+        .map(|tail| source.join(tail))
+        .chain([source.clone()])
+        .any(|original| !is_last_copy(host, copy, &original, None))
+}
+
+/// Returns true unless `original` is known to still have what was copied to `copy`. `stamp` is its
+/// size and modification time at that moment.
+pub(super) fn is_last_copy(
+    host: &mut Host,
+    copy: &Path,
+    original: &Path,
+    stamp: Option<&str>,
+) -> bool {
     // After a move, the old path is often a link to the new one.
-    for original in resolved.filter(|path| path.is_file() && path != copy) {
-        let digest = host.files().digest(&original, CONTENT_ALGORITHM)?;
-        if digest == host.files().digest(copy, CONTENT_ALGORITHM)? {
-            return Ok(true);
-        }
+    let Some(original) = original.canonicalize().ok().filter(|path| path.is_file() && path != copy)
+    else {
+        return true;
+    };
+    if stamp.is_some() && stamp == size_and_mtime(&original).as_deref() {
+        return false;
     }
-    Ok(false)
+    let [original, copy] =
+        [&*original, copy].map(|path| host.files().digest(path, CONTENT_ALGORITHM).ok().flatten());
+    original.is_none() || original != copy
+}
+
+/// The extension of the directory, beside that of a rollback, with the files that it has saved.
+pub(in crate::records) const SAVED_EXTENSION: &str = "saved";
+
+/// Returns the shell commands with which a rollback saves a file before it discards the content.
+/// With an `original`, they do so only if `is_last_copy` would be true by then.
+pub(in crate::records) fn save_last_copy_commands(path: &str, original: Option<&Path>) -> String {
+    let (path, directory) = (quoted(path), format!("{{folder}}.{SAVED_EXTENSION}"));
+    let has_original = original.map_or_else(
+        || "false".to_owned(),
+        |original| {
+            let original = quoted(&original.to_string_lossy());
+            format!("[ ! {original} -ef {path} ] && cmp -s -- {original} {path}")
+        },
+    );
+    format!(
+        "{has_original} || {{ [ -s {path} ] && mkdir -p -m 700 {directory} && to=$(mktemp -d {directory}/XXXXXX) && cp -p -- {path} \"$to\"; }}; "
+    )
 }

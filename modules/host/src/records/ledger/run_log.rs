@@ -21,7 +21,7 @@ use protocol::messages::{PendingHandler, Response, Status};
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::wire::{Completion, Encoded, Operation, Request};
+use protocol::wire::{Completion, Encoded, Notifier, Operation, Request};
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -144,6 +144,13 @@ impl RunLog {
             }
             Query::Undo(step) => Ok(undo_step(host, modules, request, step)),
             Query::Finish(report) => {
+                if !self.reverted.is_empty()
+                    && let Err(why) = leave_handlers_pending(&report)
+                {
+                    store::queue_notice(format!(
+                        "the next apply will not repeat the handlers: {why}"
+                    ));
+                }
                 if let Err(why) = undo::finish_run(&report) {
                     store::queue_notice(format!("the undo data of this run is incomplete: {why}"));
                 }
@@ -410,6 +417,20 @@ pub fn handle_ledger_request(
         let status = Status::Failed(Failure::new(why));
         Response { id: request.id, status, ..Response::default() }.into()
     })
+}
+
+/// Makes the next apply run the handlers that an undo could not repeat.
+fn leave_handlers_pending(report: &RunReport) -> Result<(), String> {
+    let handlers = &report.scope.unrepeatable_handlers;
+    let Some(file) = pending_handlers::file_path().filter(|_| !handlers.is_empty()) else {
+        return Ok(());
+    };
+    let notifier = Notifier {
+        key: String::new(),
+        task: "undo".into(),
+        project: Some(report.run.project.clone()),
+    };
+    pending_handlers::add(&file, handlers, Some(&notifier))
 }
 
 fn with_answer(response: Response, answer: &impl Serialize) -> Completion {

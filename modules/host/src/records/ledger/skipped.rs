@@ -1,30 +1,60 @@
-//! The tasks that a run did not evaluate on a host. The run proves nothing about their resources,
-//! so these are never pruned.
-//!
-//! A task has no stable identity: it may have been renamed or moved since it was recorded. Any
-//! resemblance therefore counts as a match.
+//! The tasks that a run did not evaluate on a host, and the recorded tasks that they resemble. A task
+//! may have been renamed or moved since it was recorded. `verdict` decides what a resemblance proves.
 
+use super::loop_item::LoopItem;
 use super::model::digest;
+use protocol::value::Value;
 use protocol::wildcard::matches;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 /// The tasks that a run did not evaluate on one host.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct SkippedTasks {
-    tasks: BTreeSet<SkippedTask>,
-    /// Loops that skipped only some items, by `file:line`, with the digests of those items.
-    loops: BTreeMap<String, (SkippedTask, BTreeSet<String>)>,
-    /// The files and roles that skipped includes name; an empty string if the name is a template.
-    includes: BTreeSet<String>,
-    /// The paths of the skipped task files that include nothing themselves.
-    #[serde(default)]
-    leaf_files: BTreeSet<String>,
-    /// The digests of the names of the items in `loops`; `None` for an item without a name.
-    #[serde(default)]
-    item_keys: BTreeMap<String, BTreeSet<Option<String>>>,
+    /// By the digest of the task's definition; see `TaskSource::definition`.
+    pub(super) by_definition: BTreeMap<String, Skip>,
     /// The files of which at least one task has run.
     visited_files: BTreeSet<String>,
+}
+
+/// How often a run has skipped each task and item, by their digests.
+pub(super) type SkipCounts = BTreeMap<String, usize>;
+
+/// The occasions on which a run did not evaluate one task.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Skip {
+    /// The descriptions of the task.
+    pub subjects: BTreeSet<SkipSubject>,
+    /// True if the task may still manage resources in this run, for example in the background.
+    pub may_run: bool,
+    /// Each skipped item by its key, with the IDs of the steps that skipped it.
+    pub(super) items: BTreeMap<String, (LoopItem, BTreeSet<u32>)>,
+    /// The digests of the items' text, for `TaskRecord::skipped_items`.
+    item_texts: BTreeSet<String>,
+}
+
+/// What was skipped.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum SkipSubject {
+    /// A task other than an include.
+    Task(SkippedTask),
+    /// An include of this file or role; an empty string if the name is a template.
+    Include(String),
+    /// An include of the task file at this path, which includes nothing itself.
+    LeafFile(String),
+}
+
+/// How closely a skipped task resembles a recorded one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Resemblance {
+    None,
+    /// A wildcard or a position fits, or an include may lead to the task.
+    Possible,
+    /// It has the task's name, or includes the task's file or role.
+    SameName,
+    /// It names the task's resource without a template.
+    SameResource,
 }
 
 /// A task as written in the playbook. In `name` and `target`, `*` replaces templates.
@@ -58,8 +88,7 @@ pub(super) fn file_of(location: &str) -> &str {
 }
 
 impl SkippedTask {
-    /// Returns true if this may be the recorded task, judging by its name, location or target.
-    fn may_match(&self, recorded: &RecordedTask<'_>) -> bool {
+    fn resemblance(&self, recorded: &RecordedTask<'_>) -> Resemblance {
         // A recorded name starts with the task's role, whereas an unrendered name does not.
         let in_role = recorded.role.map(|role| format!("{role} : {}", self.name));
         let names = || std::iter::once(&self.name).chain(&in_role);
@@ -82,55 +111,81 @@ impl SkippedTask {
                 .any(|target| recorded.resource_names.iter().any(|name| matches(target, name)))
         };
         let has_path = self.target.as_ref().is_some_and(|target| target.contains('/'));
-        is_same_name
-            || is_same_module && (self.place == recorded.location || fits_template())
-            || (is_same_module || has_path) && has_target()
+        let fits_target = (is_same_module || has_path) && has_target();
+        let is_same_place = is_same_module && self.place == recorded.location;
+        if fits_target && self.target.as_ref().is_some_and(|target| !target.contains('*')) {
+            Resemblance::SameResource
+        } else if is_same_name && (self.is_named || is_same_place)
+            || is_same_module && fits_template()
+        {
+            Resemblance::SameName
+        } else if is_same_name || is_same_place || fits_target {
+            Resemblance::Possible
+        } else {
+            Resemblance::None
+        }
+    }
+}
+
+impl Skip {
+    /// Adds an item that a step has skipped. Outside loops, the item is empty.
+    pub fn add(&mut self, step: u32, item: LoopItem) {
+        self.items.entry(item.key()).or_insert_with(|| (item, BTreeSet::new())).1.insert(step);
+    }
+
+    /// Adds the text of a skipped item, by which the records of earlier releases identify it.
+    pub fn add_item_text(&mut self, text: &str) {
+        self.item_texts.insert(digest(text));
+    }
+
+    pub(super) fn digest_of_item_texts(&self) -> String {
+        digest(self.item_texts.iter().map(String::as_str).collect::<String>())
     }
 }
 
 impl SkippedTasks {
+    /// Returns the entry of the task whose definition has this digest.
+    #[doc(hidden)]
+    pub fn entry(&mut self, definition: String) -> &mut Skip {
+        self.by_definition.entry(definition).or_default()
+    }
+
+    /// Removes what a step has skipped.
+    #[doc(hidden)]
+    pub fn withdraw(&mut self, definition: &str, step: u32) {
+        let Some(skip) = self.by_definition.get_mut(definition) else { return };
+        skip.items.retain(|_, (_, steps)| {
+            steps.remove(&step);
+            !steps.is_empty()
+        });
+        if skip.items.is_empty() && !skip.may_run {
+            self.by_definition.remove(definition);
+        }
+    }
+
+    fn add_subject(&mut self, subject: SkipSubject) {
+        let skip = self.entry(String::new());
+        skip.subjects.insert(subject);
+        skip.may_run = true;
+    }
+
     /// Adds a task that was not evaluated.
     pub fn add(&mut self, task: SkippedTask) {
-        self.tasks.insert(task);
+        self.add_subject(SkipSubject::Task(task));
     }
 
     /// Adds an item that the loop of `task` has skipped.
     pub fn add_item(&mut self, task: SkippedTask, item: &str) {
-        self.loops
-            .entry(task.place.clone())
-            .or_insert_with(|| (task, BTreeSet::new()))
-            .1
-            .insert(digest(item));
-    }
-
-    /// Adds the name of an item that the loop at `location` has skipped.
-    #[doc(hidden)]
-    pub fn add_item_key(&mut self, location: &str, key: Option<String>) {
-        self.item_keys.entry(location.to_owned()).or_default().insert(key);
-    }
-
-    /// Returns true if only the recorded task's own loop has skipped items, and all have other names.
-    pub(super) fn rules_out_item(&self, recorded: &RecordedTask<'_>, key: Option<&String>) -> bool {
-        key.is_some()
-            && self.loops.values().filter(|(task, _)| task.may_match(recorded)).all(|(task, _)| {
-                task.name == recorded.name
-                    && self
-                        .item_keys
-                        .get(&task.place)
-                        .is_some_and(|keys| !keys.contains(&None) && !keys.contains(&key.cloned()))
-            })
+        let skip = self.entry(task.place.clone());
+        skip.subjects.insert(SkipSubject::Task(task));
+        skip.add(0, LoopItem::new([Value::str(item)].iter(), true));
+        skip.add_item_text(item);
     }
 
     /// Adds an include that was not evaluated. `target` is the file or role that it names, unless
     /// that is a template.
     pub fn add_include(&mut self, target: Option<&str>) {
-        self.includes.insert(target.unwrap_or_default().to_owned());
-    }
-
-    /// Adds a task file that was not included, and that cannot lead to another role.
-    #[doc(hidden)]
-    pub fn add_leaf_file(&mut self, path: String) {
-        self.leaf_files.insert(path);
+        self.add_subject(SkipSubject::Include(target.unwrap_or_default().to_owned()));
     }
 
     /// Records that the task at `location` (`file:line`) has run.
@@ -144,70 +199,48 @@ impl SkippedTasks {
     /// skipped ones.
     pub fn may_contain_task(&self, name: &str, location: &str) -> bool {
         let role = protocol::wire::released::role_in_name(name);
-        self.may_contain(&RecordedTask {
-            name,
-            role,
-            location,
-            module: None,
-            resource_names: Vec::new(),
-        })
+        let recorded =
+            RecordedTask { name, role, location, module: None, resource_names: Vec::new() };
+        self.by_definition
+            .values()
+            .any(|skip| self.resemblance(skip, &recorded) != Resemblance::None)
     }
 
-    pub(super) fn may_contain(&self, recorded: &RecordedTask<'_>) -> bool {
+    pub(super) fn resemblance(&self, skip: &Skip, recorded: &RecordedTask<'_>) -> Resemblance {
         let file = file_of(recorded.location);
+        let role = recorded.role.and_then(|role| role.rsplit(['.', '/']).next());
         // An include may be skipped although another include has run the same file or role.
-        let matches_target = |target: &String| {
-            let is_role = recorded.role.is_some_and(|role| {
-                role.rsplit(['.', '/']).next() == target.rsplit(['.', '/']).next()
-            });
+        let is_target = |target: &str| {
             !target.is_empty()
-                && (is_role
-                    || std::path::Path::new(file).file_name()
-                        == std::path::Path::new(target).file_name())
+                && (role == target.rsplit(['.', '/']).next()
+                    || Path::new(file).file_name() == Path::new(target).file_name())
         };
-        let may_be_included = !self.includes.is_empty()
-            && (!self.visited_files.contains(file) || self.includes.iter().any(matches_target));
-        // The file may have been renamed within its role.
-        let may_be_leaf = |path: &String| {
-            let role = recorded.role.and_then(|role| role.rsplit(['.', '/']).next());
-            let is_same_role =
-                role.is_none_or(|role| path.split(['.', '/']).any(|name| name == role));
-            matches_target(path) || is_same_role && !self.visited_files.contains(file)
+        let compare = |subject: &SkipSubject| match subject {
+            SkipSubject::Task(task) => task.resemblance(recorded),
+            SkipSubject::Include(target) | SkipSubject::LeafFile(target) if is_target(target) => {
+                Resemblance::SameName
+            }
+            _ if self.visited_files.contains(file) => Resemblance::None,
+            // The file may have been renamed, but only within its role.
+            SkipSubject::LeafFile(path)
+                if role.is_some_and(|role| path.split(['.', '/']).all(|name| name != role)) =>
+            {
+                Resemblance::None
+            }
+            _ => Resemblance::Possible,
         };
-        may_be_included
-            || self.leaf_files.iter().any(may_be_leaf)
-            || self.tasks.iter().any(|task| task.may_match(recorded))
+        skip.subjects.iter().map(compare).max().unwrap_or(Resemblance::None)
     }
 
-    /// Returns each loop that skipped items, with one digest of those items.
-    pub(super) fn skipped_items(&self) -> SkippedItems<'_> {
-        SkippedItems(
-            self.loops
-                .values()
-                .map(|(task, items)| {
-                    (task, digest(items.iter().map(String::as_str).collect::<String>()))
-                })
-                .collect(),
-        )
-    }
-}
-
-pub(super) struct SkippedItems<'a>(Vec<(&'a SkippedTask, String)>);
-
-impl SkippedItems<'_> {
-    /// Returns the digest of the items that the loop at this `file:line` has skipped.
-    pub(super) fn digest_at(&self, location: &str) -> Option<String> {
-        self.0.iter().find(|(task, _)| task.place == location).map(|(_, items)| items.clone())
-    }
-
-    /// Returns true if a recorded item may be skipped now. It cannot be if its loop skips the same
-    /// items as before, whose digest is `previous_items`.
-    pub(super) fn may_contain(
-        &self,
-        recorded: &RecordedTask<'_>,
-        previous_items: Option<&String>,
-    ) -> bool {
-        let mut loops = self.0.iter().filter(|(task, _)| task.may_match(recorded)).peekable();
-        loops.peek().is_some() && loops.all(|(_, items)| Some(items) != previous_items)
+    pub(super) fn counts(&self) -> SkipCounts {
+        let mut counts = SkipCounts::new();
+        for (definition, skip) in &self.by_definition {
+            counts.extend(
+                skip.items
+                    .iter()
+                    .map(|(item, (_, steps))| (format!("{definition}{item}"), steps.len())),
+            );
+        }
+        counts
     }
 }

@@ -1,7 +1,10 @@
 //! Where a task comes from, and which recorded tasks a run is responsible for.
 
+use super::environment_values::EnvironmentValues;
+use super::loop_item::LoopItem;
 use super::model::{TaskRecord, is_default};
 use super::prune::Orphan;
+use protocol::messages::PendingHandler;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,9 +28,21 @@ pub struct TaskSource {
     /// The host that delegated it to this machine.
     #[serde(skip_serializing_if = "is_default")]
     pub delegator: Option<String>,
-    /// The digest of the name of its loop item, if the task has a condition.
+    /// The digest of its name, module and arguments as written.
     #[serde(skip_serializing_if = "is_default")]
-    pub item: Option<String>,
+    pub definition: Option<String>,
+    /// True if it has no `name`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_unnamed: bool,
+    /// The same digests of the includes that led to it, outermost first.
+    #[serde(skip_serializing_if = "is_default")]
+    pub includes: Vec<String>,
+    /// Its item, if a condition may skip the item.
+    #[serde(skip_serializing_if = "is_default")]
+    pub loop_item: LoopItem,
+    /// In a request only: what its arguments have taken from the controller's environment.
+    #[serde(skip_serializing_if = "is_default")]
+    pub environment_values: EnvironmentValues,
 }
 
 /// The tasks of a play between two handler flushes.
@@ -68,6 +83,10 @@ pub struct RunScope {
     pub delegates: BTreeSet<String>,
     /// The orphans that it was asked to remove.
     pub due_removals: Vec<Orphan>,
+    /// The projects that it takes over because their playbooks were deleted or renamed.
+    pub deleted_projects: BTreeSet<String>,
+    /// The handlers that an undo cannot repeat: those of this apply, or of the runs that this undo reverts.
+    pub unrepeatable_handlers: Vec<PendingHandler>,
     /// The time since it started.
     pub elapsed: Duration,
 }

@@ -1,5 +1,6 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
+use super::environment_values::{EnvironmentValues, is_credential_variable};
 use super::ids::{named_id, part_id};
 use super::model::{
     Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, TaskRecord, digest,
@@ -55,6 +56,9 @@ pub struct Declaration {
     /// to the module registry.
     #[serde(default)]
     pub(super) writes_companion_files: bool,
+    /// True if its arguments have values from the controller's environment.
+    #[serde(default)]
+    pub(super) has_environment_values: bool,
 }
 
 /// The state in which a task found one resource, and what it changed.
@@ -85,6 +89,7 @@ pub struct TrackedTask {
     /// The declarations of firewall rules that precede this task in the run.
     pub(super) earlier_ports: Vec<Declaration>,
     secrets: TaskSecrets,
+    environment_values: EnvironmentValues,
     is_live: bool,
     traits: &'static ModuleTraits,
     /// True if the arguments select an operation that only reads.
@@ -127,13 +132,6 @@ impl Declaration {
         self.changed = false;
         self
     }
-}
-
-/// Returns true if the name of an environment variable suggests a credential. Its value often comes
-/// from the controller's environment, where nothing marks it as secret.
-fn is_credential_variable(name: &str) -> bool {
-    let name = name.to_ascii_uppercase();
-    ["PASS", "_PWD", "SECRET", "TOKEN", "_KEY", "CREDENTIAL"].iter().any(|part| name.contains(part))
 }
 
 /// Prepares to track a request. Returns `None` for a plan that records nothing.
@@ -187,6 +185,7 @@ pub fn tracked_task(
         };
     }
     Some(TrackedTask {
+        environment_values: std::mem::take(&mut declaration.task.source.environment_values),
         declaration,
         earlier_ports: Vec::new(),
         secrets,
@@ -250,6 +249,7 @@ impl TrackedTask {
         let is_name_secret = (is_secret || self.secrets.hides_diff())
             && matches!(part.kind, FilePartKind::Lines(_))
             || private_keys::is_in(&part.label.1)
+            || self.environment_values.occur_in(&Value::str(&part.label.1))
             || self.secrets.any_contains(&part.label.1);
         let name = if is_name_secret {
             super::secret_names::MASK.to_owned()
@@ -275,6 +275,7 @@ impl TrackedTask {
     pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
         let TrackedTask {
             mut declaration,
+            mut environment_values,
             secrets,
             is_live,
             traits,
@@ -305,6 +306,12 @@ impl TrackedTask {
                     && !(is_file && keeps_content)
                     || is_file && traits.downloads_content;
             }
+            let is_part = finding.claim.id.part.is_some();
+            finding.secret |=
+                (is_part || finding.sets_content) && environment_values.has_credential();
+            if !is_part {
+                environment_values.remove_revealed_by(&finding.name);
+            }
             finding.name = secrets.mask(&finding.name);
             declaration.findings.push(finding);
         }
@@ -329,12 +336,32 @@ impl TrackedTask {
             .iter()
             .find_map(|name| args.get(*name))
             .map(|path| digest(path.to_string()));
-        declaration.task.args = recorded_arguments(&declaration, args, &secrets);
+        declaration.task.args = declaration
+            .omit_environment_values(args, &environment_values)
+            .and_then(|args| recorded_arguments(&declaration, args, &secrets));
+        declaration.task.has_unrecorded_source = traits.sets_whole_content
+            && policy::bool_argument(args, "remote_src") == Some(true)
+            && declaration.task.argument("src").is_none();
         Some(declaration)
     }
 }
 
 impl Declaration {
+    /// Returns the arguments that may be recorded; `None` if the task would then mean something else.
+    fn omit_environment_values(&mut self, args: &Map, values: &EnvironmentValues) -> Option<Map> {
+        let mut public = args.clone();
+        if values.is_empty() {
+            return Some(public);
+        }
+        public.retain(|_, value| !values.occur_in(value));
+        self.has_environment_values = public.len() < args.len();
+        let variable_count = self.task.environment.len();
+        self.task.environment.retain(|(_, value)| !values.occur_in(&Value::str(value)));
+        let is_whole =
+            !self.has_environment_values && self.task.environment.len() == variable_count;
+        (is_whole || self.task.check == DriftCheck::StateOnly).then_some(public)
+    }
+
     /// Adds an entry for each file that the task has edited without declaring which line or block
     /// it manages, so that prune can report the edit.
     fn add_unlocated_edits(&mut self, args: &Map) {
@@ -387,10 +414,9 @@ pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
 /// to a drift check.
 fn recorded_arguments(
     declaration: &Declaration,
-    args: &Map,
+    mut args: Map,
     secrets: &TaskSecrets,
 ) -> Option<serde_json::Value> {
-    let mut args = args.clone();
     if declaration.has_secrets {
         // An account can be checked without its password. No other task keeps its meaning without
         // an argument.

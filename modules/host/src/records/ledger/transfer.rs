@@ -21,6 +21,7 @@ impl Ledger {
         let mut handed_over = Vec::new();
         for host_run in &run.hosts {
             let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
+            self.mark_lost_playbooks(&owner.host, scope);
             let original = machine.as_deref().and_then(|machine| self.cloned_from(&owner, machine));
             for former in host_run.formerly.iter().chain(&original) {
                 self.move_deployment(former, &owner, run.clone.clone(), scope);
@@ -40,6 +41,19 @@ impl Ledger {
                 .for_each(|inventory| inventory.clone_from(&scope.inventory));
         }
         handed_over
+    }
+
+    /// Marks the tasks of the playbooks that no longer exist.
+    fn mark_lost_playbooks(&mut self, host: &str, scope: &RunScope) {
+        for deployment in self.deployments.iter_mut().filter(|other| other.host == host) {
+            let is_deleted = scope.deleted_projects.contains(&deployment.project);
+            for task in &mut deployment.tasks {
+                task.has_lost_playbook |= (is_deleted || task.is_in_any(&scope.deleted_projects))
+                    && !task.is_in_any(&scope.playbooks)
+                    && !matches!(task.status, TaskStatus::Dropped(_))
+                    && scope.covers_inventory(&task.source.inventory);
+            }
+        }
     }
 
     /// Returns the project's only deployment if it came with the disk image of another machine.
@@ -188,6 +202,7 @@ impl Deployment {
         self.users.extend(source.users);
         self.former_users.extend(source.former_users);
         self.logins.extend(source.logins);
+        self.skips.extend(source.skips);
         self.release_dropped_claims();
     }
 }

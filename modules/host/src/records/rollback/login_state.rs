@@ -4,6 +4,7 @@
 use super::restore_commands::{RollbackPhase, RollbackStep};
 use crate::Host;
 use crate::command::quoted;
+use crate::records::ledger::removal_check::save_last_copy_commands;
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
@@ -194,7 +195,10 @@ impl LoginState {
                 None if after.is_some_and(|after| after.is_directory) => {
                     format!("rmdir -- {}", quoted(&name))
                 }
-                None => format!("rm -f -- {}", quoted(&name)),
+                // The command may have moved the file here.
+                None => {
+                    format!("{}rm -f -- {}", save_last_copy_commands(&name, None), quoted(&name))
+                }
                 Some(before) => before.restore_command(&name, directory, steps.len())?,
             };
             let is_directory = before.or(after).is_some_and(|entry| entry.is_directory);

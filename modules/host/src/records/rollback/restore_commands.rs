@@ -1,6 +1,7 @@
 //! Captures the state before a change as shell commands that restore it.
 
 use crate::command::quoted;
+use crate::records::ledger::removal_check::save_last_copy_commands;
 use crate::{Command, Host};
 use protocol::change::{Action, Change, Field};
 use protocol::model::kind::{Kind, Mechanism};
@@ -132,7 +133,12 @@ impl Host {
                 }) {
                     return Ok(());
                 }
-                let restore = self.back_up_path(change, directory, number)?;
+                let mut restore = self.back_up_path(change, directory, number)?;
+                if let Some(source) =
+                    self.last_copy_source().filter(|_| Kind::of(&change.kind) == Kind::File)
+                {
+                    restore.insert_str(0, &save_last_copy_commands(&change.name, Some(source)));
+                }
                 // An immutable file cannot be replaced.
                 let clear_immutable =
                     format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));

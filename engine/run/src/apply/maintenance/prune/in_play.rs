@@ -147,7 +147,7 @@ impl Outlook {
                 && (tasks.add_named_unit(task)
                     || playbook::controller_actions::traits(step.module()).controls_systemd_units);
             if !is_about_other_unit {
-                tasks.add_unrendered_task(task);
+                tasks.add_upcoming_task(task);
             }
         }
         report.skipped = tasks.0;
@@ -188,16 +188,7 @@ impl Outlook {
 impl Run {
     /// Makes plays remove their orphans, if the run prunes.
     pub(crate) fn enable_pruning_in_plays(&self) {
-        // The plans of the first release have no paths, and allow removals only after the last play.
-        let has_paths = self.rules.reviewed_plan.get().is_none_or(|guard| {
-            guard
-                .saved_plan()
-                .plays
-                .iter()
-                .flat_map(|play| &play.tasks)
-                .any(|task| !task.path.is_empty())
-        });
-        if self.options.prune.is_some() && has_paths {
+        if self.options.prune.is_some() && !self.options.prunes_after_plays {
             self.pruning.in_play.get_or_init(|| prune_in_play);
         }
     }

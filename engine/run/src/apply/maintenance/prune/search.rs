@@ -87,9 +87,20 @@ impl Run {
             .filter(|part| record.is_other_operator(self.options.project.as_deref(), part));
         let homes = operators.filter_map(|part| part.summary.part.home.clone());
         self.pruning.with_host(host, |state| state.operator_homes.extend(homes));
-        // The record has revealed more about what the run is responsible for.
-        *report.scope = self.scope_on(host);
-        let ledgers = self.inspect_ledgers(&record, report).await?;
+        self.take_over_renamed_host(host, &record.summaries().collect::<Vec<_>>());
+        let ledgers = loop {
+            // The record has revealed more about what the run is responsible for.
+            *report.scope = self.scope_on(host);
+            report.run.hosts.iter_mut().for_each(|run| run.formerly = self.former_names_of(host));
+            let ledgers = self.inspect_ledgers(&record, report).await?;
+            if self.is_destroy() {
+                break ledgers;
+            }
+            if !ledgers.iter().any(|(_, found)| self.take_over_deleted_projects(host, found)) {
+                ledgers.iter().for_each(|(_, found)| self.warn_about_handovers(found));
+                break ledgers;
+            }
+        };
         record.warn_about_unread_parts(warnings);
         // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
         // ledger with another agent.
@@ -123,10 +134,11 @@ impl Run {
                     // An orphan that is kept for another reason is still reported.
                     let is_orphan = |(index, orphan): &(usize, Orphan)| {
                         !needed_indices.contains(index)
-                            || orphan
-                                .retention
-                                .as_ref()
-                                .is_some_and(|retention| !retention.is_permanent)
+                            || !orphan.is_undecided
+                                && orphan
+                                    .retention
+                                    .as_ref()
+                                    .is_some_and(|retention| !retention.is_permanent)
                     };
                     orphans = orphans
                         .into_iter()
@@ -170,8 +182,6 @@ impl Run {
             });
             if self.is_destroy() {
                 self.list_unreachable_resources(record, part, &inspection);
-            } else {
-                self.warn_about_handovers(&inspection);
             }
             ledgers.push((part.login.clone(), inspection));
         }

@@ -25,6 +25,11 @@ const ACCESS_POLICY_PATHS: [&str; 14] = [
     "pg_hba.conf",
 ];
 
+/// Returns true if a file controls who has access.
+pub(in crate::apply::maintenance) fn is_access_file(path: &str) -> bool {
+    GRANT_LIST_PATHS.iter().chain(&ACCESS_POLICY_PATHS).any(|part| path.contains(part))
+}
+
 pub(super) fn may_grant_access(change: &Change) -> bool {
     let path_contains_any = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
     let is_removal = change.action == Action::Delete;

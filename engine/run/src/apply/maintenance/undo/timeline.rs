@@ -158,6 +158,18 @@ pub(super) fn explain_earlier_attempts(
         .then(|| format!("Earlier failed runs stay: {ids}. To revert them too, run `engine undo`."))
 }
 
+/// Returns true if the `selected` runs end with a successful apply that started before `time`.
+pub(super) fn has_succeeded_before(
+    histories: &[HostHistory],
+    selected: &[String],
+    time: u64,
+) -> bool {
+    let runs = merge_histories(&histories.iter().collect::<Vec<_>>());
+    selected.last().and_then(|id| runs.get(id.as_str())).is_some_and(|run| {
+        !run.is_undo && run.failed_hosts.is_empty() && (1..time).contains(&run.started)
+    })
+}
+
 /// Fails if the last apply of these plays was made through another playbook.
 pub(super) fn require_no_later_sibling(
     histories: &[HostHistory],

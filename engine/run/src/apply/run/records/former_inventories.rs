@@ -60,6 +60,12 @@ impl Run {
         if recorded.iter().all(|(_, inventory)| inventory == self.inventory_id()) {
             return false;
         }
+        let parts = self.running_parts(host).await;
+        self.find_former_inventories(host, &parts.iter().collect::<Vec<_>>())
+    }
+
+    /// Returns the parts of the record that the running agents keep.
+    pub(super) async fn running_parts(&self, host: &str) -> Vec<PartSummary> {
         let mut parts = Vec::new();
         for pending in self.query_running_agents(host, &Query::Summary(host.to_owned())).await {
             // A ledger that cannot be read is reported when the run is recorded.
@@ -69,7 +75,7 @@ impl Run {
                 parts.push(summary.part);
             }
         }
-        self.find_former_inventories(host, &parts.iter().collect::<Vec<_>>())
+        parts
     }
 
     /// Finds the inventories in a host's record that are this run's. Returns true if there are any.

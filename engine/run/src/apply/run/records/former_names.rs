@@ -2,6 +2,7 @@
 //! are no longer declared.
 
 use super::queries::await_inspections;
+use super::renames::RenameCache;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
@@ -16,7 +17,7 @@ use protocol::hash_map::HashMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::wire::Completion;
 use remote::unstable::{SentRequest, take_task_owners};
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Mutex;
 
 /// The variable that lists the former names of a host.
@@ -33,12 +34,24 @@ pub(crate) struct FormerNames {
     rename_warnings: GroupedWarnings,
     /// The commits of the project's last runs on the hosts.
     last_commits: Mutex<Vec<Commit>>,
+    pub(super) cache: RenameCache,
 }
 
 impl FormerNames {
-    /// Makes this run move the records of a former name to a host's current name.
-    pub(crate) fn take_over(&self, host: &str, former: TaskOwner) {
-        lock(&self.names_by_host).insert(host.to_owned(), vec![former]);
+    /// Makes this run move the records of a former name to a host's current name. Returns false if it
+    /// already does.
+    pub(crate) fn take_over(&self, host: &str, former: TaskOwner) -> bool {
+        let mut names = lock(&self.names_by_host);
+        let names = names.entry(host.to_owned()).or_default();
+        let is_new = !names.contains(&former);
+        names.extend(is_new.then_some(former));
+        is_new
+    }
+
+    /// Returns the projects that are taken over on a host because their playbooks are gone.
+    pub(super) fn deleted_projects(&self, host: &str) -> BTreeSet<String> {
+        let projects = self.for_host(host).into_iter().map(|name| name.project);
+        projects.filter(|project| self.cache.is_known_as_deleted(project)).collect()
     }
 
     /// Returns the former names whose entries are taken over on a host.
@@ -92,7 +105,7 @@ impl Run {
 
     /// Returns the names whose entries a host takes over: those that were found, and those that the
     /// user has listed.
-    pub(super) fn former_names_of(&self, host: &str) -> Vec<TaskOwner> {
+    pub(crate) fn former_names_of(&self, host: &str) -> Vec<TaskOwner> {
         let project = self.options.project.clone().unwrap_or_default();
         let listed = self
             .list_variable(host, HOST_ALIASES)
@@ -154,6 +167,16 @@ impl Run {
         let owners = take_task_owners(&self.remotes, host).await;
         if let Some(owners) = &owners {
             self.query_former_inventories(host, &owners.inventories).await;
+            if owners
+                .names
+                .iter()
+                .any(|name| name.host != host && self.may_be_former_name(host, name))
+            {
+                self.take_over_renamed_host(
+                    host,
+                    &self.running_parts(host).await.iter().collect::<Vec<_>>(),
+                );
+            }
         }
         let report = self
             .run_report(host)
@@ -169,7 +192,9 @@ impl Run {
         };
         if owners.is_some_and(|owners| {
             !is_complete(&report)
-                || !owners.names.iter().any(|name| self.may_be_former_name(host, name))
+                || !owners.names.iter().any(|name| {
+                    self.may_be_former_name(host, name) || self.is_deleted_project(&name.project)
+                })
         }) {
             return Some(inspect(report).await);
         }
@@ -190,8 +215,14 @@ impl Run {
             .filter(|candidate| may_take_over && self.is_confirmed_former_name(host, candidate));
         let former_names: Vec<TaskOwner> =
             former_names.map(|candidate| candidate.name.clone()).collect();
-        if !former_names.is_empty() {
-            lock(&self.records.former_names.names_by_host).insert(host.to_owned(), former_names);
+        let mut has_new_names = false;
+        for name in former_names {
+            has_new_names |= self.records.former_names.take_over(host, name);
+        }
+        for inspection in ledger_inspections.iter().filter(|_| may_take_over) {
+            has_new_names |= self.take_over_deleted_projects(host, inspection);
+        }
+        if has_new_names {
             ledger_inspections =
                 await_inspections(host, inspect(self.run_report(host)?).await).await;
         }
@@ -282,6 +313,9 @@ impl Run {
     /// former host name is reported either way.
     fn is_confirmed_former_name(&self, host: &str, candidate: &OwnerOverlap) -> bool {
         let OwnerOverlap { name, tasks, same, missing, last } = candidate;
+        if self.records.former_names.for_host(host).contains(name) {
+            return true;
+        }
         if !self.may_be_former_name(host, name) {
             return false;
         }

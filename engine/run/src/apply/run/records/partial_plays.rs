@@ -33,7 +33,7 @@ impl PartialPlays {
         let mut names = Vec::new();
         for play in lock(&self.0).iter().filter(|play| !play.hosts.contains(host)) {
             let tasks = play.steps.iter().flatten().filter_map(|step| step.task());
-            tasks.for_each(|task| skipped.add_unrendered_task(task));
+            tasks.for_each(|task| skipped.add_omitted_task(task));
             names.push(play.name.clone());
         }
         names

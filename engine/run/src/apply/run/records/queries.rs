@@ -9,6 +9,7 @@ use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
+use protocol::messages::PendingHandler;
 use protocol::wire::{Completion, Mode, Operation, Permission, Request};
 use remote::unstable::{SentRequest, run_request, send_to_running_agents};
 use serde::de::DeserializeOwned;
@@ -37,6 +38,9 @@ struct HostUsage {
     irreversible: IndexSet<(String, String)>,
     /// The tasks that have run commands.
     commands: IndexSet<String>,
+    /// The notifications that the running handler answers.
+    current_notifications: Vec<PendingHandler>,
+    unrepeatable_handlers: IndexSet<PendingHandler>,
 }
 
 impl LedgerUsage {
@@ -101,12 +105,31 @@ impl LedgerUsage {
         lock(&self.0).entry(host.to_owned()).or_default().commands.insert(task);
     }
 
+    /// Records a handler that has run. The tasks that a handler includes have no `notifications` of
+    /// their own.
+    pub(crate) fn record_handler(
+        &self,
+        host: &str,
+        notifications: Vec<PendingHandler>,
+        is_unrepeatable: bool,
+    ) {
+        let mut hosts = lock(&self.0);
+        let usage = hosts.entry(host.to_owned()).or_default();
+        if !notifications.is_empty() {
+            usage.current_notifications = notifications;
+        }
+        if is_unrepeatable {
+            usage.unrepeatable_handlers.extend(usage.current_notifications.iter().cloned());
+        }
+    }
+
     /// Adds the tasks that an undo cannot revert to the report of a host.
     pub(crate) fn add_irreversible(&self, host: &str, report: &mut RunReport) {
         let hosts = lock(&self.0);
         let Some(usage) = hosts.get(host) else { return };
         let listed: BTreeSet<&String> = usage.irreversible.iter().map(|(task, _)| task).collect();
         report.irreversible = usage.irreversible.iter().cloned().collect();
+        report.scope.unrepeatable_handlers = usage.unrepeatable_handlers.iter().cloned().collect();
         report.unreported =
             usage.commands.iter().filter(|task| !listed.contains(task)).cloned().collect();
     }
@@ -156,7 +179,7 @@ impl Run {
             return Some(report);
         }
         let mut skipped = self.progress.declared_tasks(host);
-        lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_unrendered_task(task));
+        lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_omitted_task(task));
         let omitted_plays = self.records.partial_plays.add_skipped_tasks(host, &mut skipped);
         (report.skipped, report.is_interrupted) = (skipped.0, self.is_stopped());
         if let Some(usage) = lock(&self.records.ledger_usage.0).get(host) {

@@ -4,11 +4,12 @@
 use crate::apply::run::Run;
 use crate::graph::Step;
 use host::ledger::{SkippedTask, SkippedTasks};
+use host::unstable::{LoopItem, Skip, SkipSubject};
 use language::yaml::Node;
-use plan::event::TaskInfo;
+
 use playbook::library::originals::without_prefix;
 use playbook::{Task, short_name};
-use protocol::value::Value;
+
 use sha2::{Digest, Sha256};
 
 /// A path with fewer literal characters around its templates would match unrelated resources.
@@ -22,6 +23,12 @@ pub struct DeclaredTasks(pub(crate) SkippedTasks);
 impl DeclaredTasks {
     /// Adds a skipped task.
     pub fn record_skipped(&mut self, task: &Task, name: &str, location: &str) {
+        self.entry(task, name, location).may_run = true;
+    }
+
+    /// Returns the entry of a task, to which the caller adds how the task was skipped.
+    pub(crate) fn entry(&mut self, task: &Task, name: &str, location: &str) -> &mut Skip {
+        let skip = self.0.entry(definition_digest(task));
         let module = short_name(&task.action.module);
         if module.starts_with("include") && module != "include_vars" {
             let target = task
@@ -30,31 +37,27 @@ impl DeclaredTasks {
                 .as_ref()
                 .and_then(Node::as_str)
                 .or_else(|| argument(task, &["file", "name", "role"]));
-            if let Some(path) =
-                target.filter(|_| module == "include_tasks").and_then(|name| leaf_file(task, name))
-            {
-                return self.0.add_leaf_file(path);
-            }
-            return self.0.add_include(target.filter(|target| !target.contains('{')));
+            let leaf =
+                target.filter(|_| module == "include_tasks").and_then(|name| leaf_file(task, name));
+            let target = target.filter(|target| !target.contains('{')).unwrap_or_default();
+            skip.subjects.insert(
+                leaf.map_or_else(|| SkipSubject::Include(target.to_owned()), SkipSubject::LeafFile),
+            );
+            return skip;
         }
-        // The name may have had another value when the task was recorded.
-        if let Some(template) =
-            task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{"))
-        {
-            self.0.add(describe_skipped_task(task, &template_to_wildcard(template), location));
+        // In a looped include, each item may give the task another name. The pattern covers them all.
+        let template = task.name.as_ref().and_then(Node::as_str).filter(|name| name.contains("{{"));
+        let rendered = (template.is_none() || skip.subjects.is_empty()).then(|| name.to_owned());
+        for name in rendered.into_iter().chain(template.map(template_to_wildcard)) {
+            skip.subjects.insert(SkipSubject::Task(describe_skipped_task(task, &name, location)));
         }
-        self.0.add(describe_skipped_task(task, name, location));
+        skip
     }
 
-    pub(crate) fn record_skipped_item(&mut self, task: &Task, name: &TaskInfo, item: &Value) {
-        // In a looped include, each item may give the task another name.
-        let template = task.name.as_ref().and_then(Node::as_str).filter(|text| text.contains("{{"));
-        let pattern = template.map_or_else(|| name.name.clone(), template_to_wildcard);
-        self.0.add_item(
-            describe_skipped_task(task, &pattern, &name.place),
-            &item.redacted().to_string(),
-        );
-        self.0.add_item_key(&name.place, item_key(item));
+    /// Adds a task that certainly does not run on the host.
+    pub(crate) fn add_omitted_task(&mut self, task: &Task) {
+        let (name, location) = unrendered_name_and_location(task);
+        self.entry(task, name, &location).add(0, LoopItem::default());
     }
 
     /// Records that the task at `location` (`file:line`) has started.
@@ -81,8 +84,8 @@ impl DeclaredTasks {
         true
     }
 
-    /// Adds a task whose name was never rendered.
-    pub(crate) fn add_unrendered_task(&mut self, task: &Task) {
+    /// Adds a task that is still to run.
+    pub(crate) fn add_upcoming_task(&mut self, task: &Task) {
         let (name, location) = unrendered_name_and_location(task);
         self.record_skipped(task, name, &location);
     }
@@ -97,15 +100,26 @@ fn leaf_file(task: &Task, name: &str) -> Option<String> {
     (!may_include).then(|| path.display().to_string())
 }
 
-/// Returns the digest of what names a loop item, whatever its other fields are. `None` if nothing does.
-pub(crate) fn item_key(item: &Value) -> Option<String> {
-    let name = match item.as_map() {
-        Some(fields) => ["name", "username", "user"].iter().find_map(|key| fields.get(*key))?,
-        None => item,
-    };
-    name.as_str()
-        .filter(|_| !name.has_secret())
-        .map(|name| format!("{:.12x}", Sha256::digest(name)))
+/// Returns the digest of a task as written. It survives a move within the file and a new condition.
+pub(crate) fn definition_digest(task: &Task) -> String {
+    let path = task.place.source.path();
+    // The directories above a role differ between checkouts.
+    let role =
+        path.iter().rev().skip_while(|name| *name != "tasks").skip(1).take(2).collect::<Vec<_>>();
+    let mut digest = Sha256::new();
+    if let [role, parent] = role[..]
+        && parent == "roles"
+    {
+        digest.update(role.as_encoded_bytes());
+    }
+    digest.update(path.file_name().unwrap_or_default().as_encoded_bytes());
+    digest.update(&task.action.module);
+    let arguments = task.action.args.iter().map(|(_, node)| node);
+    for node in task.name.iter().chain(&task.action.free_form).chain(arguments) {
+        digest.update(node.raw_value().redacted().to_string());
+        digest.update([0]);
+    }
+    format!("{:.12x}", digest.finalize())
 }
 
 fn unrendered_name_and_location(task: &Task) -> (&str, String) {
@@ -164,8 +178,7 @@ impl Run {
         if let Some(task) =
             step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler)
         {
-            let (name, location) = unrendered_name_and_location(task);
-            self.progress.record_skipped(host, task, name, &location);
+            self.progress.update_declared(host, |tasks| tasks.add_omitted_task(task));
         }
     }
 }

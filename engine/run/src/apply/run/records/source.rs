@@ -6,6 +6,7 @@ use host::unstable::{InventoryId, RunScope, Stage, TaskSource};
 use language::files::checkout::repository_root;
 use language::files::project::Project;
 use language::locks::{lock, read};
+use playbook::controller_actions::traits;
 use playbook::{Item, Play, short_name};
 use protocol::hash_map::HashMap;
 use sha2::{Digest, Sha256};
@@ -54,7 +55,7 @@ fn resolve(path: &Path) -> PathBuf {
 /// Returns true if a play may pass arguments to the playbooks that are imported after it.
 fn sets_variables(play: &Play) -> bool {
     play.pre_tasks.iter().chain(&play.tasks).chain(&play.post_tasks).any(|item| {
-        matches!(item, Item::Task(task) if matches!(short_name(&task.action.module), "set_fact" | "include_vars" | "add_host"))
+        matches!(item, Item::Task(task) if traits(short_name(&task.action.module)).sets_variables)
     })
 }
 
@@ -166,12 +167,7 @@ impl Run {
     }
 
     /// Returns the source of the task that `host` is running, for the record of `machine`.
-    pub(crate) fn task_source(
-        &self,
-        host: &str,
-        machine: &str,
-        item: Option<String>,
-    ) -> TaskSource {
+    pub(crate) fn task_source(&self, host: &str, machine: &str) -> TaskSource {
         let source = &self.records.source;
         let play = source.play_sources().get(lock(&source.position).play_index);
         TaskSource {
@@ -179,8 +175,8 @@ impl Run {
             playbook: play.and_then(|play| play.shared_file.clone()),
             // Such a run may have fewer flushes.
             stage: source.stage(host).filter(|_| !self.selects_tasks()),
-            item,
             delegator: (host != machine).then(|| host.to_owned()),
+            ..TaskSource::default()
         }
     }
 
@@ -216,6 +212,7 @@ impl Run {
                 self.records.ledger_usage.login_tasks(host)
             },
             operator_homes,
+            deleted_projects: self.records.former_names.deleted_projects(host),
             is_destroy: self.is_destroy(),
             elapsed: self.records.started.elapsed(),
             ..RunScope::default()

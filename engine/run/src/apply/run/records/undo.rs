@@ -31,6 +31,8 @@ pub struct UndoScope {
     /// the same runs.
     pub(crate) target: Mutex<UndoTarget>,
     pub(crate) removes_packages: bool,
+    /// The start of this controller's last apply, in microseconds since 1970, if it has failed.
+    pub(crate) failed_attempt: Option<u64>,
     /// True if a host keeps the selected runs that had succeeded on it before its last change.
     pub(crate) keeps_successes: bool,
     /// True if nobody reviews the plan. A host that cannot be restored in full is then left alone.
@@ -54,6 +56,7 @@ impl UndoScope {
             target: Mutex::new(target),
             removes_packages,
             is_unattended: false,
+            failed_attempt: None,
             unrecorded_hosts: HashSet::new(),
             planned_histories: Mutex::default(),
             notes: Mutex::default(),
@@ -68,6 +71,13 @@ impl UndoScope {
         let scope =
             UndoScope::new(hosts, UndoTarget::Runs(summary.runs.clone()), summary.removes_packages);
         UndoScope { keeps_successes: summary.keeps_successes, ..scope }
+    }
+
+    /// Sets the start of a failed apply that the hosts may not have recorded.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_failure(self, failed_attempt: Option<u64>) -> UndoScope {
+        UndoScope { failed_attempt, ..self }
     }
 
     /// Makes the undo change nothing on a host that it cannot restore in full.

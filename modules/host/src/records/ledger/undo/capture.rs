@@ -65,6 +65,8 @@ struct Capture {
     is_task: bool,
     /// The files from which the next file is copied.
     sources: Vec<CopySource>,
+    /// The last file that the request has copied from, even in a dry run.
+    last_source: Option<PathBuf>,
     /// The manager of the units that the module works on; `None` for global units.
     manager: Option<ServiceManager>,
     /// The resources whose new state has yet to be recorded.
@@ -106,6 +108,7 @@ pub fn begin_undo_recording(
         handlers: Vec::new(),
         is_task: false,
         sources: Vec::new(),
+        last_source: None,
         manager: Some(ServiceManager::System),
         watched: Vec::new(),
         detailed_change: None,
@@ -237,12 +240,20 @@ impl Host {
 
     /// Notes that the next file that the module writes is copied from `source`.
     pub(crate) fn record_copy_source(&mut self, source: &Path) {
-        let capture = self.memory.agent.get_mut::<Capture>().filter(|_| self.live);
-        let Some(capture) = capture else { return };
+        let Some(capture) = self.memory.agent.get_mut::<Capture>() else { return };
+        capture.last_source = Some(source.to_owned());
+        if !self.live {
+            return;
+        }
         let source = source.canonicalize().unwrap_or_else(|_| source.to_owned());
         let name = capture.secrets.mask(&Resource::of_path(&source).id.name);
         let (path, stamp) = (Resource::new(Kind::File, name), size_and_mtime(&source));
         capture.sources.push(CopySource { path, stamp });
+    }
+
+    /// Returns the last file on the host that the current request has copied from.
+    pub(in crate::records) fn last_copy_source(&self) -> Option<&Path> {
+        self.memory.agent.get::<Capture>()?.last_source.as_deref()
     }
 
     /// Records a temporary path that has just been created.

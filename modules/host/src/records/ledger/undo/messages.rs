@@ -4,6 +4,7 @@ use super::holds::{Assessment, Holds};
 use super::resource::Resource;
 use crate::records::ledger::journal::encryption::RecordKeys;
 use protocol::ledger::TaskOwner;
+use protocol::messages::PendingHandler;
 use protocol::protection::Protection;
 use protocol::wire::Encoded;
 use serde::{Deserialize, Serialize};
@@ -164,6 +165,9 @@ pub struct RunEnd {
     /// The hosts that it has delegated tasks to.
     #[doc(hidden)]
     pub delegates: BTreeSet<String>,
+    /// The handlers that an undo of the run leaves pending.
+    #[doc(hidden)]
+    pub handlers: Vec<PendingHandler>,
     /// The users that its tasks became.
     pub users: BTreeSet<String>,
 }
@@ -250,6 +254,8 @@ pub struct StepContext {
     /// The size of the contents that the undo itself may back up.
     pub(super) backup_bytes: u64,
     pub(super) held: HashSet<Resource>,
+    /// True once it is too late to remove a new account that has the ID of a former one.
+    pub(super) keeps_id_holders: bool,
     /// For `FindOwners`: what any user would remove.
     pub(super) removals: Vec<Resource>,
 }
@@ -263,6 +269,7 @@ impl StepContext {
             removes_packages,
             backup_bytes,
             held: HashSet::new(),
+            keeps_id_holders: false,
             removals: Vec::new(),
         }
     }
@@ -277,7 +284,12 @@ impl StepContext {
     /// Makes the following steps leave these resources alone.
     pub fn hold(&mut self, holds: &Holds) {
         self.removals.clear();
-        self.held = holds.held.iter().map(|(resource, _)| resource.clone()).collect();
+        self.held.extend(holds.held.iter().map(|(resource, _)| resource.clone()));
+    }
+
+    /// Makes the next assessment hold every account whose ID is still taken.
+    pub fn keep_id_holders(&mut self) {
+        self.keeps_id_holders = true;
     }
 }
 
@@ -306,7 +318,8 @@ impl StepRequest {
 pub struct StepAnswer {
     /// The resources that are not restored, each with the reason.
     pub unrestored: Vec<(String, String)>,
-    /// From `RestoreAccounts`: the users to remove.
+    /// The users to remove. `RemovePaths` lists those that are in the way of `RestoreAccounts`, which
+    /// lists the rest.
     pub new_users: Vec<String>,
     /// From `Assess`.
     #[doc(hidden)]

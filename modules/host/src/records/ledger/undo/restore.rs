@@ -103,8 +103,10 @@ impl<'a> PreparedUndoStep<'a> {
             UndoStep::RemovePaths => {
                 restorer.restore_each(&mut Restorer::remove_crontab)?;
                 restorer.remove_paths()?;
+                restorer.list_users_with_reused_ids()?;
             }
             UndoStep::RestoreAccounts => {
+                restorer.remove_groups_with_reused_ids()?;
                 restorer.restore_each(&mut Restorer::restore_group)?;
                 restorer.restore_each(&mut Restorer::restore_user)?;
             }

@@ -180,6 +180,7 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
         users: report.users.clone(),
         omits_tasks: report.scope.omits_tasks,
         delegates: report.scope.delegates.clone(),
+        handlers: report.scope.unrepeatable_handlers.clone(),
     };
     let log = fs::read(directory.join(LOG_FILE)).ok();
     update_run_metadata(&directory, recording, |run| {

@@ -8,10 +8,67 @@ use crate::records::ledger::undo::history::ResourceHistory;
 use crate::records::ledger::undo::model::{CONTENT_FIELD, field};
 use crate::records::ledger::undo::resource::Resource;
 use protocol::model::kind::Kind;
+use protocol::outcome::ModuleError;
+use std::collections::HashSet;
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
 impl Restorer<'_> {
+    /// Returns the new accounts of a kind whose `id_field` has the value that a former account had.
+    fn accounts_with_reused_ids(&self, kind: Kind, id_field: &str) -> HashSet<String> {
+        let accounts =
+            || self.history.resources.iter().filter(|(resource, _)| resource.kind() == Some(kind));
+        let former_ids: HashSet<String> = accounts()
+            .filter_map(|(_, changes)| changes.original_state()?.remove(id_field))
+            .collect();
+        accounts()
+            .filter(|(_, changes)| {
+                changes.original_state().is_none()
+                    && changes.values(id_field).any(|id| former_ids.contains(id))
+            })
+            .map(|(resource, _)| resource.id.name.clone())
+            .collect()
+    }
+
+    /// Adds to `answer.new_users` those that must be gone before former accounts can return.
+    pub(super) fn list_users_with_reused_ids(&mut self) -> Result<(), ModuleError> {
+        let users = self.accounts_with_reused_ids(Kind::User, "uid");
+        let groups = self.accounts_with_reused_ids(Kind::Group, "gid");
+        self.restore_each(&mut |restorer, resource, changes| {
+            let mut memberships = changes
+                .values("group")
+                .chain(changes.values("groups").flat_map(|names| names.split(',')));
+            let is_in_the_way = users.contains(&resource.id.name)
+                || memberships.any(|group| groups.contains(group));
+            if is_in_the_way && changes.original_state().is_none() {
+                restorer.restore_user(resource, changes)?;
+            }
+            Ok(())
+        })
+    }
+
+    pub(super) fn remove_groups_with_reused_ids(&mut self) -> Result<(), ModuleError> {
+        let groups = self.accounts_with_reused_ids(Kind::Group, "gid");
+        self.restore_each(&mut |restorer, resource, changes| {
+            if groups.contains(&resource.id.name) {
+                restorer.remove_group(resource, changes)?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Returns true if the undo removes this account before it restores the others.
+    pub(super) fn frees_id_of(
+        &mut self,
+        kind: Kind,
+        account: &Resource,
+    ) -> Result<bool, ModuleError> {
+        let Some(changes) = self.history.resources.get(account) else { return Ok(false) };
+        Ok(!self.request.context.keeps_id_holders
+            && self.require_removable(kind.name(), &account.id.name).is_ok()
+            && self.current_and_target(account, changes)?.1.state.is_none())
+    }
+
     /// Restores a group that the reverted runs changed or removed. Ignores other resources.
     pub(super) fn restore_group(
         &mut self,

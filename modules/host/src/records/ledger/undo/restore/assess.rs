@@ -4,13 +4,13 @@ use super::references::NewPaths;
 use super::{Obstacle, Restorer};
 use crate::records::ledger::model::{Ledger, to_path};
 use crate::records::ledger::owners::OtherOwners;
-use crate::records::ledger::removal_check::{needed_by, package_that_needs};
+use crate::records::ledger::removal_check::{is_last_copy, needed_by, package_that_needs};
 use crate::records::ledger::storage;
-use crate::records::ledger::tracker::size_and_mtime;
+
 use crate::records::ledger::undo::history::{Group, ResourceHistory};
 use crate::records::ledger::undo::holds::{Assessment, DiscardedContent, Item, LostContent};
 use crate::records::ledger::undo::model::{CONTENT_FIELD, CopySource, Fields, State, field};
-use crate::records::ledger::undo::observe::{MAX_FILE_BYTES, ObserveOptions, observe};
+use crate::records::ledger::undo::observe::MAX_FILE_BYTES;
 use crate::records::ledger::undo::resource::Resource;
 use crate::records::ledger::undo::secrecy::has_private_key;
 use crate::records::secret_files::original_of_backup;
@@ -174,12 +174,15 @@ impl<'a> Assessor<'a, '_> {
         self.accounts.insert((id_field, id.to_string()), resource);
         let host = &mut *self.restorer.host;
         let holder = if kind == Kind::User { host.user_name(id)? } else { host.group_name(id)? };
-        match holder.filter(|holder| holder != name) {
-            Some(holder) => Err(Obstacle::Reason(format!(
-                "its ID {id} now belongs to {holder}; once that account is gone, repeat the undo"
-            ))),
-            None => Ok(()),
+        let Some(holder) = holder.filter(|holder| holder != name) else { return Ok(()) };
+        let account = Resource::new(kind, holder.clone());
+        if self.restorer.frees_id_of(kind, &account)? {
+            item.needs.push(account);
+            return Ok(());
         }
+        Err(Obstacle::Reason(format!(
+            "its ID {id} now belongs to {holder}; once that account is gone, repeat the undo"
+        )))
     }
 
     fn assess_path(
@@ -324,7 +327,12 @@ impl<'a> Assessor<'a, '_> {
             let exists = to_path(&source.path.id.name).exists();
             let may_be_backup = !is_deployed && (item.is_removal || exists);
             let is_precious = may_be_backup || !fits || changes.is_secret;
-            sources.push((source.path.clone(), is_precious && !self.is_intact(source, current)));
+            // What the runs have made themselves is no loss.
+            let name = &source.path.id.name;
+            let is_needed = is_precious
+                && !self.restorer.history.is_scratch_path(name)
+                && is_last_copy(self.restorer.host, path, &to_path(name), source.stamp.as_deref());
+            sources.push((source.path.clone(), is_needed));
         }
         let is_declared = changes.origin.is_declared;
         if sources.is_empty() && !is_declared && !fits && (item.is_removal || size > MAX_FILE_BYTES)
@@ -334,14 +342,5 @@ impl<'a> Assessor<'a, '_> {
         item.discarded =
             Some(DiscardedContent { fingerprint, is_reproducible: is_declared && fits, sources });
         Ok(())
-    }
-
-    /// Returns true if a copy holds nothing that its source has lost since before the runs.
-    fn is_intact(&mut self, source: &CopySource, copy: &Fields) -> bool {
-        let name = &source.path.id.name;
-        self.restorer.history.is_scratch_path(name)
-            || source.stamp.is_some() && source.stamp == size_and_mtime(&to_path(name))
-            || observe(self.restorer.host, &source.path, ObserveOptions::CONTENT)
-                .is_ok_and(|found| content_of(&found.state) == copy.get(CONTENT_FIELD))
     }
 }
