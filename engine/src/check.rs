@@ -14,6 +14,7 @@ mod walk;
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::template::Templates;
+use language::unstable::offline::{self, Cause, CauseKind};
 use playbook::Loader;
 use run::graph::check::has_template;
 use std::collections::HashSet;
@@ -84,9 +85,14 @@ pub fn check(
     }
     paths.iter().for_each(|path| walker.check_path(path));
     let all_names_known = inventory.is_some() && !walker.variable_usage.has_dynamic_names;
+    // Each of these may define any variable.
+    let mut unreadable = offline::causes();
+    let is_all_readable = unreadable.is_empty();
     let mut undefined_names: Vec<String> = Vec::new();
     for VariableUse { name, location, conditional, .. } in walker.variable_usage.undefined() {
-        if !all_names_known {
+        let is_misspelt =
+            || offline::intended_name(&name, walker.variable_usage.defined()).is_some();
+        if !(all_names_known && (is_all_readable || is_misspelt())) {
             undefined_names.push(name);
             continue;
         }
@@ -102,8 +108,12 @@ pub fn check(
             false => walker.error(undefined),
         }
     }
-    let missing: Vec<_> =
-        walker.variable_usage.missing_required().filter(|_| all_names_known).cloned().collect();
+    let missing: Vec<_> = walker
+        .variable_usage
+        .missing_required()
+        .filter(|_| all_names_known && is_all_readable)
+        .cloned()
+        .collect();
     for (name, role, location) in missing {
         walker.error(
             Diagnostic::input(format!(
@@ -113,11 +123,28 @@ pub fn check(
         );
     }
     for plugin in walker.variable_usage.missing_plugins() {
-        if plugin.may_work_elsewhere {
+        if plugin.may_work_elsewhere || walker.has_missing_role && plugin.problem.hints.is_empty() {
             walker.warning(plugin.problem)
         } else {
             walker.error(plugin.problem)
         }
+    }
+    if let Some(inventory) = inventory
+        && inventory
+            .hosts
+            .values()
+            .any(|host| host.vars.contains_key(inventory::PLACEHOLDER_SOURCE))
+    {
+        walker.adds_hosts = true;
+        walker.warn_once(inventory.warnings.clone());
+    }
+    offline::mistakes().into_iter().for_each(|error| walker.error(error));
+    unreadable.retain(|cause| cause.kind != CauseKind::Mistake);
+    for (kind, names) in Cause::list_by_kind(&unreadable) {
+        walker.warning(
+            Diagnostic::input(format!("not checked: {} ({names})", kind.heading()))
+                .hint(kind.remedy()),
+        );
     }
     // Hosts and groups added by tasks are only known at run time.
     if let Some(inventory) =

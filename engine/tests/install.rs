@@ -691,12 +691,8 @@ fn plans_explain_how_to_install_missing_content() {
                 format!("{}{}", output.out, output.err).contains(&hint),
                 "{command}: {output:?}"
             );
-            // An earlier task might install the module, so `check` only warns.
-            assert_eq!(
-                output.code,
-                i32::from(command != "check" || what.starts_with("role")),
-                "{command}: {output:?}"
-            );
+            // A fresh clone lacks its requirements, so `check` only warns.
+            assert_eq!(output.code, i32::from(command != "check"), "{command}: {output:?}");
         }
     }
     project.install("");

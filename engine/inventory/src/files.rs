@@ -5,6 +5,7 @@ use super::origins::Owner;
 use super::{PlaybookVars, UnreadableVars, Var, Vars};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
+use language::unstable::offline;
 use language::vault::{SopsVars, Vault};
 use language::yaml;
 use std::fs;
@@ -206,7 +207,8 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
             .map(|e| format!(".{}", e.to_string_lossy()))
             .unwrap_or_default();
         if (child.is_dir() && extension.is_empty())
-            || (child.is_file() && EXTENSIONS.contains(&extension.as_str()))
+            || ((child.is_file() || offline::is_private(&child))
+                && EXTENSIONS.contains(&extension.as_str()))
         {
             visit_files(&child, visit)?;
         }
@@ -215,6 +217,13 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
 }
 
 fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+    offline::without_use(|| parse_file(path, vault, warnings)).or_else(|error| {
+        let (name, value) = offline::substitute_variables(error, path)?;
+        Ok(Vars::from_iter([(name, Var::Source(value))]))
+    })
+}
+
+fn parse_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     let documents = yaml::parse(&vault.read_source(path)?)?;
     warnings.extend(documents.warnings);
     let Some(root) = documents.nodes.first().filter(|n| !n.is_null()) else {

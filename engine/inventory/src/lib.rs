@@ -23,7 +23,7 @@ mod unreadable;
 pub use export::Format;
 use files::VarsDirs;
 pub use formats::python_literal;
-pub use formats::substitute_hosts::SubstituteHosts;
+pub use formats::substitute_hosts::{PLACEHOLDER_SOURCE, SubstituteHosts};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;

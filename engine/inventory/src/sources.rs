@@ -2,11 +2,12 @@
 //! list of hosts.
 
 use super::builder::InventoryBuilder;
-use super::formats::{ini, script, toml, vagrant, yaml};
+use super::formats::{ini, script, substitute_hosts, toml, vagrant, yaml};
 use super::{Inventory, ReadOptions, files};
 use formats::python_regex::{Flags, Pattern};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::{Source, SourceLocation};
+use language::unstable::offline;
 use std::fs;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -62,8 +63,17 @@ pub(super) fn read(
     }
     builder.finalize();
     for source_name in sources.iter().filter(|s| !is_host_list(s)) {
-        builder.read_vars_dirs_in(&vars_dir_of(Path::new(source_name)));
+        let directory = vars_dir_of(Path::new(source_name));
+        offline::find_hidden_sources(&directory);
+        builder.read_vars_dirs_in(&directory);
     }
+    // An error without a location is about the source as a whole, such as a wrong `-i`.
+    builder.errors.retain(|error| {
+        error
+            .place
+            .as_ref()
+            .is_none_or(|place| offline::tolerate(error.clone(), place.source.path()).is_err())
+    });
     if builder.errors.is_empty() { Ok(builder.inventory) } else { Err(builder.errors) }
 }
 
@@ -205,13 +215,18 @@ fn lowercase_extension(path: &Path) -> String {
 
 /// Reads one inventory file into `builder`, as a Vagrantfile, a script, TOML, YAML or INI.
 fn read_file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
+    if substitute_hosts::replace_unreadable(path, builder) {
+        return Ok(());
+    }
     if path.file_name().is_some_and(|name| name == VAGRANTFILE) {
-        return vagrant::read(path, builder);
+        return vagrant::read(path, builder)
+            .or_else(|error| substitute_hosts::recover(*error, path, builder));
     }
     match file_kind(path) {
         FileKind::Script => {
             builder.check_plugin_enabled(&["script", "ansible.builtin.script"], path)?;
-            return script::read(path, builder);
+            return script::read(path, builder)
+                .or_else(|error| substitute_hosts::recover(*error, path, builder));
         }
         FileKind::NonExecutableScript
             if !matches!(lowercase_extension(path).as_str(), "yml" | "yaml" | "json" | "ini") =>

@@ -15,6 +15,9 @@ use std::sync::{OnceLock, RwLock};
 /// The files and directories that a confined process may read.
 static READABLE: OnceLock<Vec<PathBuf>> = OnceLock::new();
 
+/// The start of the names that `unreadable_source_variable` returns.
+pub(crate) const MARKER_PREFIX: &str = "_unreadable_";
+
 /// The names that `unreadable_source_variable` has returned.
 static MARKERS: RwLock<Vec<String>> = RwLock::new(Vec::new());
 
@@ -37,7 +40,7 @@ pub fn may_read(path: &Path) -> bool {
 }
 
 /// Returns the absolute form of a path that does not exist, without `..`.
-fn resolve_missing(path: &Path) -> PathBuf {
+pub(crate) fn resolve_missing(path: &Path) -> PathBuf {
     let mut resolved = PathBuf::new();
     for part in std::env::current_dir().unwrap_or_default().join(path).components() {
         if part == Component::ParentDir {
@@ -55,8 +58,9 @@ fn resolve_missing(path: &Path) -> PathBuf {
 pub fn unreadable_source_variable(source: &Path) -> String {
     // Each of these variables is looked up for every task, so all `host_vars` files share one.
     let is_host_vars = source.components().any(|part| part.as_os_str() == "host_vars");
+    let source = resolve_missing(source);
     let key = if is_host_vars { "host_vars".into() } else { source.to_string_lossy() };
-    let name = format!("_unreadable_{}", Identity::of_input(&key, key.as_bytes()).digest());
+    let name = format!("{MARKER_PREFIX}{}", Identity::of_input(&key, key.as_bytes()).digest());
     let mut markers = write(&MARKERS);
     if !markers.contains(&name) {
         markers.push(name.clone());

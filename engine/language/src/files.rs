@@ -2,6 +2,7 @@
 
 pub mod checkout;
 mod decode;
+pub(crate) mod encrypted;
 pub mod file_cache;
 pub mod inputs;
 pub mod output;

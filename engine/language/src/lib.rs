@@ -13,6 +13,7 @@ pub mod diagnostic;
 pub mod environment;
 pub mod files;
 pub mod locks;
+mod offline;
 pub mod plugins;
 pub mod printable;
 pub mod python;

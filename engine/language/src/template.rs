@@ -17,7 +17,7 @@ mod plugins;
 mod rendering;
 pub(crate) mod scope;
 mod syntax;
-mod values;
+pub(crate) mod values;
 
 use crate::confinement::Identity;
 use crate::diagnostic::Result;
@@ -106,6 +106,13 @@ impl Templates {
     /// `engine diff` can compare them between revisions.
     pub fn identify_paths(&self, paths: &[PathBuf], scope: &Arc<dyn Scope>) -> Identity {
         identify::identify_paths(paths, &self.new_frame(scope))
+    }
+
+    /// Like `identify_paths`, for the files that a partly unknown name may refer to. `kind` is `files`
+    /// or `templates`, and `pattern` has `*` for the unknown parts.
+    #[doc(hidden)]
+    pub fn identify_matches(&self, kind: &str, pattern: &str, scope: &Arc<dyn Scope>) -> Identity {
+        identify::identify_matches(kind, pattern, &self.new_frame(scope))
     }
 
     /// Marks strings that contain a `register_secret` value as secret. If the result contains any
@@ -323,7 +330,7 @@ impl Templates {
 /// Returns digests of the variable sources in a scope that `engine diff` cannot read, such as
 /// encrypted files.
 pub fn unreadable_sources(scope: &Arc<dyn Scope>) -> Vec<Identity> {
-    unreadable::sources(scope, false)
+    unreadable::unreadable_sources_in(scope).into_iter().map(|source| source.identity).collect()
 }
 
 /// Returns the files that match a glob pattern with `*`, `?` and `[…]`.

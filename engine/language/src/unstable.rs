@@ -1,5 +1,12 @@
 //! Items for this project's other crates. They may change in any release.
 
+pub mod offline {
+    pub use crate::collections::bundled::*;
+    pub use crate::offline::*;
+    pub use crate::template::values::identify::files::doubt_files_below;
+    pub use crate::template::values::unreadable::{UnreadableSource, unreadable_sources_in};
+}
+
 pub mod url_passwords {
     pub use crate::url_passwords::*;
 }

@@ -261,7 +261,7 @@ impl Vault {
     /// # Errors
     /// The same as [`Vault::decrypt`].
     pub fn decrypt_source(&self, source: Source) -> Result<Source> {
-        if crate::confinement::is_active()
+        if crate::offline::is_tolerant()
             && let Some(placeholder) = self.placeholder_for(&source)
         {
             return Ok(placeholder);

@@ -7,6 +7,7 @@ use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::files::file_read_error;
 use language::source::Source;
+use language::unstable::offline;
 use language::vault::Vault;
 use language::yaml::{self, Node};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -65,6 +66,7 @@ impl Files {
     pub(super) fn document(&self, path: &Path) -> Result<Option<Node>> {
         let is_planned = matches!(language::files::planned::content(path), Ok(Some(_)));
         if let Some((_, document)) = self.state().documents.get(path).filter(|_| !is_planned) {
+            offline::record_read(path);
             return document.clone();
         }
         let bytes = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
@@ -113,6 +115,11 @@ impl Files {
 
     /// Returns a file's variables. The file must contain a dictionary or be empty.
     pub(super) fn variables(&self, path: &Path) -> Result<Vars> {
+        self.parse_variables(path)
+            .or_else(|error| Ok(vec![offline::substitute_variables(error, path)?]))
+    }
+
+    fn parse_variables(&self, path: &Path) -> Result<Vars> {
         let Some(node) = self.document(path)? else { return Ok(Vars::new()) };
         let Some(pairs) = node.as_map() else {
             let error = Diagnostic::input(format!(

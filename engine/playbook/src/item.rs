@@ -3,8 +3,9 @@
 use super::actions::{builtin_module_names, controller_action, is_builtin_module};
 use super::keywords::{self, Owner, describe_type, is_template, is_variable_name, non_null_value};
 use super::reader::Reader;
-use super::{Action, Block, Item, Loop, Task, Vars};
+use super::{Action, Block, Item, Loop, Task, Vars, substitute};
 use language::diagnostic::Diagnostic;
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::{Data, Node};
 use std::sync::Arc;
 
@@ -65,8 +66,19 @@ impl Reader<'_> {
         let list = list.and_then(Node::as_list).unwrap_or_default();
         list.iter()
             .filter(|node| !node.is_null())
-            .filter_map(|node| self.parse_item(node, owner))
+            .filter_map(|node| self.parse_item(node, owner).or_else(|| self.substitute_item(node)))
             .collect()
+    }
+
+    /// In a tolerant process, returns a substitute for a task that cannot be parsed.
+    fn substitute_item(&self, node: &Node) -> Option<Item> {
+        offline::is_tolerant().then(|| {
+            let cause = Cause::of_file(CauseKind::Mistake, self.path);
+            substitute::task(
+                &cause.record_with(node.raw_value().to_string().as_bytes()),
+                node.place(),
+            )
+        })
     }
 
     /// Parses one entry of a task list as a block or a task; `None`, with an error recorded, if it

@@ -408,7 +408,9 @@ impl Reader<'_> {
     /// Parses the variables of a `vars` keyword.
     fn parse_vars(&mut self, node: &Node) -> Vars {
         let mut vars = Vars::new();
-        for (key, value) in node.as_map().unwrap_or_default() {
+        // A list is reported elsewhere. Older versions of Ansible merged its dictionaries.
+        let dictionaries = node.as_list().unwrap_or(std::slice::from_ref(node));
+        for (key, value) in dictionaries.iter().filter_map(Node::as_map).flatten() {
             match key.as_str() {
                 Some(name) if is_variable_name(name) => {
                     vars.push((name.to_string(), value.clone()))

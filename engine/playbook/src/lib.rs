@@ -17,6 +17,7 @@ mod play;
 mod reader;
 mod role;
 pub mod schema;
+pub mod substitute;
 mod table;
 mod task_action;
 #[cfg(test)]

@@ -8,6 +8,7 @@ use super::role::{self, Role};
 use super::{Item, PlayItem, Playbook, Vars};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::{Source, SourceLocation};
+use language::unstable::offline;
 use language::vault::Vault;
 use language::yaml::Node;
 use std::path::{Path, PathBuf};
@@ -45,6 +46,7 @@ impl Loader {
     fn register_plugins(&self, playbook: &Path) {
         let directory = playbook.parent().unwrap_or(Path::new(""));
         language::plugins::add_base_dir(directory);
+        offline::find_hidden_sources(directory);
         for (kind, description) in UNSUPPORTED_PLUGINS {
             let files = std::fs::read_dir(directory.join(kind))
                 .into_iter()
@@ -159,6 +161,42 @@ impl Loader {
     ) -> Result<Arc<Role>> {
         let qualified = role::qualified_name(name, playbook_dir, calling_role_parent, collections);
         self.load_role(qualified.as_deref().unwrap_or(name), playbook_dir, calling_role_parent)
+    }
+
+    /// Like [`Loader::load_role_among`], but a tolerant process gets a substitute for a role that is
+    /// not found. `location` is where the role is named.
+    ///
+    /// # Errors
+    /// The same as [`Loader::load_role_among`].
+    #[doc(hidden)]
+    pub fn load_role_or_substitute(
+        &self,
+        name: &str,
+        playbook_dir: &Path,
+        calling_role_parent: Option<&Path>,
+        collections: &[String],
+        location: &SourceLocation,
+    ) -> Result<Arc<Role>> {
+        let error = match self.load_role_among(name, playbook_dir, calling_role_parent, collections)
+        {
+            Ok(role) => return Ok(role),
+            Err(error) => error.at(location),
+        };
+        if !offline::is_tolerant() {
+            return Err(Box::new(error));
+        }
+        if !self.is_dependency(name, playbook_dir, collections) {
+            offline::record_mistake(error);
+        }
+        Ok(Arc::new(Role::substitute(name, playbook_dir, location, &self.files)))
+    }
+
+    /// In a tolerant process, returns true if a role that was not found is one that users install,
+    /// as opposed to a mistake.
+    #[doc(hidden)]
+    pub fn is_dependency(&self, name: &str, playbook_dir: &Path, collections: &[String]) -> bool {
+        offline::is_tolerant()
+            && role::dependency::is_dependency(name, &self.roles_path, playbook_dir, collections)
     }
 
     /// Returns true if a string value in any file read so far equals `text`.

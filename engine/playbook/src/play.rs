@@ -17,6 +17,9 @@ const VARS_PROMPT_KEYS: &[&str] =
 impl Reader<'_> {
     /// Parses the plays of a playbook.
     pub(super) fn parse_plays(&mut self, document: &Node) -> Vec<PlayItem> {
+        if super::substitute::encrypted_file(document).is_some() {
+            return Vec::new();
+        }
         let Some(list) = document.as_list() else {
             let summary =
                 format!("a playbook must be a list of plays, not {}", describe_type(document));

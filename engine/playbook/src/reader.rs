@@ -2,6 +2,7 @@
 
 use super::files::Files;
 use language::diagnostic::Diagnostic;
+use language::unstable::offline;
 use language::yaml::Node;
 use std::path::Path;
 
@@ -31,17 +32,22 @@ impl<'a> Reader<'a> {
         self.files.warn(warning.hint(format!("write `{replacement}` instead")));
     }
 
-    /// Returns the value, or all errors in source order.
-    pub(super) fn finish<T>(mut self, value: T) -> Result<T, Vec<Diagnostic>> {
-        self.errors.sort_by_key(|error| {
-            error.place.as_ref().map(|location| (location.line, location.column))
-        });
-        if self.errors.is_empty() { Ok(value) } else { Err(self.errors) }
+    /// Returns the value, or all errors in source order. A tolerant process records the errors, and
+    /// continues with what could be parsed.
+    pub(super) fn finish<T>(self, value: T) -> Result<T, Vec<Diagnostic>> {
+        let path = self.path;
+        let errors =
+            self.into_errors().into_iter().filter_map(|error| offline::tolerate(error, path).err());
+        let errors: Vec<Diagnostic> = errors.map(|error| *error).collect();
+        if errors.is_empty() { Ok(value) } else { Err(errors) }
     }
 
     /// Returns all errors in source order.
-    pub(super) fn into_errors(self) -> Vec<Diagnostic> {
-        self.finish(()).err().unwrap_or_default()
+    pub(super) fn into_errors(mut self) -> Vec<Diagnostic> {
+        self.errors.sort_by_key(|error| {
+            error.place.as_ref().map(|location| (location.line, location.column))
+        });
+        self.errors
     }
 
     /// Returns the value, or the first error with the others attached as notes.

@@ -1,12 +1,16 @@
 //! Finds roles and reads their directories.
 
+pub(crate) mod dependency;
+
 use super::files::{Files, sorted_entry_names};
 use super::keywords::{Owner, describe_type};
 use super::library::short_names::{bundled_collection_dir, listed_collection_dirs};
 use super::reader::Reader;
-use super::{Item, RoleUse, VarTable, Vars, library};
+use super::{Item, RoleUse, VarTable, Vars, library, substitute};
 use galaxy::requirements::{Kind, install_hint};
 use language::diagnostic::{Diagnostic, Result};
+use language::source::SourceLocation;
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -43,15 +47,56 @@ pub struct Role {
     /// `meta/argument_specs` or `argument_specs` in `meta/main`, as written.
     pub argument_specs: Option<Node>,
     files: Arc<Files>,
+    /// The only task of a role that is not installed.
+    substitute: Option<Item>,
 }
 
 impl Role {
+    fn empty(name: String, path: PathBuf, files: &Arc<Files>) -> Role {
+        Role {
+            name,
+            path,
+            defaults: VarTable::default(),
+            vars: VarTable::default(),
+            dependencies: Vec::new(),
+            allow_duplicates: false,
+            collections: None,
+            argument_specs: None,
+            files: Arc::clone(files),
+            substitute: None,
+        }
+    }
+
+    /// Returns a role with unknown tasks and defaults, in place of one that was not found.
+    pub(super) fn substitute(
+        name: &str,
+        playbook_dir: &Path,
+        location: &SourceLocation,
+        files: &Arc<Files>,
+    ) -> Role {
+        let cause = Cause::new(CauseKind::Role, name);
+        Role {
+            defaults: vec![offline::marker(&cause)].into(),
+            substitute: Some(substitute::task(&cause.record(), location)),
+            ..Role::empty(name.to_owned(), playbook_dir.join("roles").join(name), files)
+        }
+    }
+
+    /// Returns true if the role stands for one that was not found.
+    #[doc(hidden)]
+    pub fn is_substitute(&self) -> bool {
+        self.substitute.is_some()
+    }
+
     /// Parses `tasks/NAME.yml` (or `.yaml`, or no extension). Returns an empty list if `main` does
     /// not exist.
     ///
     /// # Errors
     /// If the file does not exist or is invalid.
     pub fn tasks(&self, from: &str) -> Result<Vec<Item>> {
+        if let Some(task) = &self.substitute {
+            return Ok(vec![task.clone()]);
+        }
         self.items("tasks", from, Owner::Task)
     }
 
@@ -101,7 +146,9 @@ impl Role {
     /// If the file does not exist or is outside the role.
     pub fn find_file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
         match existing_paths(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
-            None if from != "main" => Err(self.missing_file_error(kind, from)),
+            None if from != "main" && !self.is_substitute() => {
+                Err(self.missing_file_error(kind, from))
+            }
             Some(path)
                 if may_escape_directory(from)
                     && !path
@@ -130,7 +177,9 @@ impl Role {
     /// is a directory. Only `main` may be missing.
     fn variable_files(&self, kind: &str, from: &str) -> Result<Vec<PathBuf>> {
         match existing_paths(&self.path.join(kind), from).into_iter().next() {
-            None if from != "main" => Err(self.missing_file_error(kind, from)),
+            None if from != "main" && !self.is_substitute() => {
+                Err(self.missing_file_error(kind, from))
+            }
             None => Ok(Vec::new()),
             Some(directory) if directory.is_dir() => Ok(variable_files_under(&directory)),
             Some(file) => Ok(vec![file]),
@@ -151,20 +200,17 @@ impl Role {
     /// Reads a role's directory.
     fn read(name: String, path: PathBuf, files: &Arc<Files>) -> Result<Role> {
         language::plugins::add_base_dir(&path);
-        let mut role = Role {
-            name,
-            path,
-            defaults: VarTable::default(),
-            vars: VarTable::default(),
-            dependencies: Vec::new(),
-            allow_duplicates: false,
-            collections: None,
-            argument_specs: None,
-            files: Arc::clone(files),
-        };
+        let mut role = Role::empty(name, path, files);
         role.defaults = role.variables("defaults", "main")?.into();
         role.vars = role.variables("vars", "main")?.into();
-        role.read_meta()?;
+        if let Err(error) = role.read_meta() {
+            let file = error
+                .place
+                .as_ref()
+                .map_or(role.path.as_path(), |place| place.source.path())
+                .to_owned();
+            offline::tolerate(error, &file)?;
+        }
         Ok(role)
     }
 
@@ -251,7 +297,21 @@ impl Reader<'_> {
 
 /// Reads a task file. An empty file has no tasks.
 pub(super) fn read_task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
+    parse_task_file(files, path, owner).or_else(|error| {
+        let location = error
+            .place
+            .clone()
+            .unwrap_or_else(|| SourceLocation::synthetic(&path.to_string_lossy()));
+        let cause = offline::tolerate(error, path)?;
+        Ok(vec![substitute::task(&cause.record(), &location)])
+    })
+}
+
+fn parse_task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
     let Some(document) = files.document(path)? else { return Ok(Vec::new()) };
+    if let Some(identity) = substitute::encrypted_file(&document) {
+        return Ok(vec![substitute::task(&identity, document.place())]);
+    }
     if document.as_list().is_none() {
         let summary = format!("a task file must be a list, not {}", describe_type(&document));
         let error = Diagnostic::input(summary).at(document.place());
@@ -336,7 +396,12 @@ pub(super) fn find(
     let in_collection = collection_role_paths(name, playbook_dir, search_from);
     let on_search_path = directories.iter().map(|directory| directory.join(expand_home(name)));
     let candidates = in_collection.iter().cloned().chain(on_search_path).chain([expand_home(name)]);
-    let local_path = candidates.into_iter().find(|path| path.is_dir());
+    // A submodule that is not checked out is an empty directory.
+    let is_role = |path: &PathBuf| {
+        path.is_dir() && language::confinement::may_read(path) && !offline::is_private(path)
+    };
+    let local_path = candidates.map(offline::relocate).find(is_role);
+    offline::deployed_root().into_iter().for_each(language::plugins::add_base_dir);
     let is_bundled = local_path.is_none();
     let Some(path) = local_path.or_else(|| bundled_role_path(name)) else {
         let error = role_not_found_error(name, &directories);
@@ -371,6 +436,7 @@ fn role_search_dirs(
     } else {
         directories.extend(roles_path.iter().cloned());
     }
+    directories.extend(offline::deployed_root().map(|root| root.join("roles")));
     directories.extend(search_from.map(Path::to_path_buf));
     directories.push(playbook_dir.to_path_buf());
     // A collection's playbooks use its roles by short name.

@@ -2,7 +2,7 @@
 //! planning, against an overlay of them.
 //!
 //! The submodules are layered, and each imports only from those listed before it: `outcome`, `run`,
-//! `context`, `module`, `action`, `task`, `play`, `maintenance`, `explain`.
+//! `context`, `module`, `action`, `task`, `play`, `maintenance`, `tolerant`, `explain`.
 
 mod action;
 mod context;
@@ -13,13 +13,15 @@ mod outcome;
 mod play;
 pub(crate) mod run;
 mod task;
+mod tolerant;
 
 use crate::graph::Context;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
-use playbook::{Keywords, PlayItem, playbook_file};
+use language::unstable::offline::{self, FileUse};
+use playbook::{Keywords, PlayItem, PlaybookImport, playbook_file};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -46,6 +48,9 @@ pub use crate::compat::apply_settings::*;
 #[doc(hidden)]
 pub use crate::compat::apply::*;
 
+/// Playbooks are hardly ever imported more deeply than this, except in a cycle.
+const MAX_TOLERANT_DEPTH: usize = 3;
+
 impl Run {
     /// Runs playbooks in order.
     ///
@@ -64,6 +69,9 @@ impl Run {
         self: &Arc<Run>,
         paths: &[PathBuf],
     ) -> Result<(), Vec<Diagnostic>> {
+        if self.is_tolerant() {
+            return self.evaluate_playbooks(paths).await;
+        }
         // Load everything before running anything, so that all errors are reported at once.
         let graphs = self.build_graphs(paths);
         self.report_file_warnings();
@@ -199,7 +207,10 @@ impl Run {
                 Diagnostic::input(summary).hint("break the cycle of `import_playbook`"),
             ]);
         }
-        let playbook = self.compiler.loader.load_playbook(path)?;
+        let playbook = match offline::without_use(|| self.compiler.loader.load_playbook(path)) {
+            Ok(playbook) => playbook,
+            Err(errors) => return self.tolerate(errors, path).map(|()| Vec::new()),
+        };
         let mut plays = Vec::new();
         for item in playbook.plays {
             match item {
@@ -207,45 +218,55 @@ impl Run {
                     plays.push(PlayOccurrence { play, imports: imports.to_vec(), number: 0 })
                 }
                 PlayItem::Import(import) => {
-                    let vars = imports
-                        .iter()
-                        .chain([&import.keywords])
-                        .map(|import| Arc::new(import.vars.clone()))
-                        .collect();
-                    let scope = HostScope::of_run(&self.fleet)
-                        .in_context(Arc::new(Context { vars, ..Context::default() }));
-                    let name = self
-                        .templates
-                        .render_value(&import.file, &scope.template_scope())?
-                        .to_string();
-                    let file = normalize_path(&playbook_file(
-                        &name,
-                        path.parent().unwrap_or(Path::new("")),
-                    ));
-                    if !file.is_file() {
-                        let missing =
-                            Diagnostic::input(format!("playbook `{name}` does not exist"))
-                                .with_ansible_message(format!(
-                                    "Could not find or access '{}' on the Ansible Controller.",
-                                    file.display()
-                                ));
-                        return Err(vec![
-                            missing
-                                .at(import.file.place())
-                                .note(format!("looked for {}", file.display())),
-                        ]);
+                    offline::record_file(path, FileUse::Used);
+                    match self.load_import(path, &import, imports, depth) {
+                        Ok(imported) => plays.extend(imported),
+                        // Continuing inside a cycle would take exponential time.
+                        Err(errors) if depth > MAX_TOLERANT_DEPTH => return Err(errors),
+                        Err(errors) => self.tolerate(errors, path)?,
                     }
-                    let mut import_chain = imports.to_vec();
-                    import_chain.push(import.keywords.clone());
-                    let location = import.file.place();
-                    let imported = self.load_plays(&file, &import_chain, depth + 1);
-                    plays.extend(imported.map_err(|errors| {
-                        errors.into_iter().map(|e| e.at(location)).collect::<Vec<_>>()
-                    })?);
                 }
             }
         }
         Ok(plays)
+    }
+
+    /// Returns the plays that an `import_playbook` in the playbook at `path` imports.
+    fn load_import(
+        &self,
+        path: &Path,
+        import: &PlaybookImport,
+        imports: &[Arc<Keywords>],
+        depth: usize,
+    ) -> Result<Vec<PlayOccurrence>, Vec<Diagnostic>> {
+        let vars = imports
+            .iter()
+            .chain([&import.keywords])
+            .map(|import| Arc::new(import.vars.clone()))
+            .collect();
+        let scope = HostScope::of_run(&self.fleet)
+            .in_context(Arc::new(Context { vars, ..Context::default() }));
+        let name = self.templates.render_value(&import.file, &scope.template_scope())?.to_string();
+        let file = normalize_path(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
+        let file = offline::locate_project_file(file);
+        if let Some(cause) = playbook::substitute::playbook_cause(&name, &file) {
+            return Err(vec![Diagnostic::new(language::diagnostic::Kind::Unknown, cause.label())]);
+        }
+        if !file.is_file() {
+            let missing = Diagnostic::input(format!("playbook `{name}` does not exist"))
+                .with_ansible_message(format!(
+                    "Could not find or access '{}' on the Ansible Controller.",
+                    file.display()
+                ));
+            return Err(vec![
+                missing.at(import.file.place()).note(format!("looked for {}", file.display())),
+            ]);
+        }
+        let mut import_chain = imports.to_vec();
+        import_chain.push(import.keywords.clone());
+        let location = import.file.place();
+        let imported = self.load_plays(&file, &import_chain, depth + 1);
+        imported.map_err(|errors| errors.into_iter().map(|e| e.at(location)).collect())
     }
 }
 

@@ -3,6 +3,7 @@
 mod cache;
 mod context;
 mod facts;
+mod guesses;
 mod magic;
 mod membership;
 mod origin;
@@ -57,6 +58,7 @@ pub struct Fleet {
     generation: AtomicU64,
     groups: Mutex<Option<Value>>,
     uncertain_membership: RwLock<membership::UncertainMembership>,
+    guesses: guesses::Guesses,
     loader: Arc<Loader>,
     /// Cached strings that were found in the user's files.
     user_strings: Mutex<HashSet<String>>,
@@ -228,6 +230,7 @@ impl Fleet {
             generation: AtomicU64::new(0),
             groups: Mutex::default(),
             uncertain_membership: RwLock::default(),
+            guesses: guesses::Guesses::default(),
             warns_about_vars: AtomicBool::new(false),
             prediction: None,
             caches_templates: true,

@@ -3,7 +3,9 @@
 
 use super::known_values::{absolute, loop_variable, string_nodes};
 use super::tasks::argument;
-use super::walk::{Checker, PlayScope, TaskScope, missing_file_error, search_directories};
+use super::walk::{
+    Checker, PlayScope, TaskScope, missing_file_error, record_if_private, search_directories,
+};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use playbook::{Keywords, Task, short_name};
@@ -59,10 +61,14 @@ impl Checker<'_> {
             return None;
         }
         let dirs = search_directories(task_scope, play_scope, file_use.search_subdir);
-        let found = dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists());
+        let found = dirs
+            .iter()
+            .map(|dir| language::unstable::offline::relocate(dir.join(name)))
+            .find(|path| path.exists());
         if found.is_none()
             && is_in_project(name, task_scope, play_scope)
             && !self.may_be_created(name, play_scope)
+            && !record_if_private(name, &dirs)
         {
             let name_node = Node::new(file_use.name_node.place().clone(), Data::Str(name.into()));
             self.report_missing(

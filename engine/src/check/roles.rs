@@ -184,6 +184,10 @@ impl Checker<'_> {
                 &collections,
             ) {
                 Ok(role) => roles.push(role),
+                Err(error) if self.loader.is_dependency(text, &play_scope.dir, &collections) => {
+                    self.has_missing_role = true;
+                    self.warn_once(vec![error.at(name.place())]);
+                }
                 Err(error) if is_template => {
                     self.report_missing(error.at(name.place()), name, task, task_scope, play_scope)
                 }

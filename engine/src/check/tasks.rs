@@ -4,7 +4,7 @@
 use super::files::FileUse;
 use super::known_values::loop_variable;
 use super::walk::{
-    Checker, PlayScope, TaskScope, missing_file_error, parent_directory, search_directories,
+    Checker, PlayScope, TaskScope, parent_directory, search_directories,
     substitute_known_directories,
 };
 use language::diagnostic::Diagnostic;
@@ -72,6 +72,9 @@ impl Checker<'_> {
     /// Checks one task: its module and arguments, its variables and notifications, and the files
     /// and roles that it refers to.
     fn check_task(&mut self, task: &Arc<Task>, task_scope: &TaskScope, play_scope: &mut PlayScope) {
+        if playbook::substitute::content_of(task).is_some() {
+            return;
+        }
         let task_scope = &task_scope.with_keywords(&task.keywords);
         let collections = library::searched_collections(task_scope.collections.as_ref());
         let task = &library::resolve_task_among(task, &collections);
@@ -230,11 +233,11 @@ impl Checker<'_> {
                     .filter(|files| !files.is_empty())
                     .unwrap_or_else(|| self.candidate_files(file, "tasks", task_scope, play_scope));
                 if found.is_empty() && !has_template(file) {
-                    return self.error(missing_file_error(
+                    return self.missing_file(
                         "task file",
                         file,
                         &search_directories(task_scope, play_scope, "tasks"),
-                    ));
+                    );
                 }
                 if found.is_empty() {
                     play_scope.has_dynamic_handlers = true;
@@ -311,7 +314,7 @@ impl Checker<'_> {
         {
             let resolved_node =
                 Node::new(name_node.place().clone(), language::yaml::Data::Str(name.into()));
-            self.error(missing_file_error("file", &resolved_node, &dirs));
+            self.missing_file("file", &resolved_node, &dirs);
         }
     }
 
@@ -375,7 +378,7 @@ impl Checker<'_> {
         let dirs = search_directories(task_scope, play_scope, "templates");
         let Some(path) = dirs.iter().map(|dir| dir.join(name)).find(|path| path.is_file()) else {
             if !may_exist_at_run_time(name, play_scope) {
-                self.error(missing_file_error("template", src, &dirs));
+                self.missing_file("template", src, &dirs);
             }
             return;
         };

@@ -9,6 +9,7 @@ use super::{Finding, Severity, is_role};
 use language::diagnostic::Diagnostic;
 use language::source::SourceLocation;
 use language::template::Templates;
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, search, short_name,
@@ -44,6 +45,8 @@ pub(super) struct Checker<'a> {
     pub(super) controller_outputs: Vec<String>,
     /// True if an earlier task may create any controller file, or set any variable.
     pub(super) has_unknown_effects: bool,
+    /// True if a role is not installed. It may have any plugin.
+    pub(super) has_missing_role: bool,
     visited_playbooks: HashSet<PathBuf>,
 }
 
@@ -137,6 +140,7 @@ impl<'a> Checker<'a> {
             set_at_run_time: HashSet::new(),
             controller_outputs: Vec::new(),
             has_unknown_effects: false,
+            has_missing_role: false,
             visited_playbooks,
         }
     }
@@ -147,6 +151,13 @@ impl<'a> Checker<'a> {
 
     pub(super) fn warning(&mut self, diagnostic: Diagnostic) {
         self.findings.push(Finding { weight: Severity::Warning, diagnostic });
+    }
+
+    /// Reports that the file `name` is in none of `dirs`, unless a clone is expected to lack it.
+    pub(super) fn missing_file(&mut self, noun: &str, name: &Node, dirs: &[PathBuf]) {
+        if !record_if_private(name.as_str().unwrap_or_default(), dirs) {
+            self.error(missing_file_error(noun, name, dirs));
+        }
     }
 
     /// Records that a variable's value is only known at run time.
@@ -244,7 +255,13 @@ impl<'a> Checker<'a> {
                         self.warn_not_checked("playbook", &import.file);
                         continue;
                     }
-                    let file = playbook_file(&file, &parent_directory(path));
+                    let name = file;
+                    let file =
+                        offline::locate_project_file(playbook_file(&name, &parent_directory(path)));
+                    if let Some(cause) = playbook::substitute::playbook_cause(&name, &file) {
+                        cause.record();
+                        continue;
+                    }
                     match file.is_file() {
                         true => self.check_playbook(&file),
                         false => self.error(missing_file_error(
@@ -358,6 +375,8 @@ impl<'a> Checker<'a> {
                     pending.extend(block.body.iter().chain(&block.rescue).chain(&block.always))
                 }
                 Item::Task(task) => {
+                    play_scope.has_dynamic_handlers |=
+                        playbook::substitute::content_of(task).is_some();
                     let topics = task.listen.iter().flat_map(|node| {
                         node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
                     });
@@ -385,7 +404,18 @@ impl<'a> Checker<'a> {
         play_scope: &mut PlayScope,
     ) {
         let Some(file) = argument(task, "file").or(task.action.free_form.as_ref()) else { return };
-        for path in self.candidate_files(file, "handlers", task_scope, play_scope) {
+        let names = self.resolve_names(file, Some(task), task_scope, play_scope).names;
+        let resolved = names.first().map(|name| {
+            Node::new(file.place().clone(), language::yaml::Data::Str(name.as_str().into()))
+        });
+        let paths = self.candidate_files(
+            resolved.as_ref().unwrap_or(file),
+            "handlers",
+            task_scope,
+            play_scope,
+        );
+        play_scope.has_dynamic_handlers |= paths.is_empty();
+        for path in paths {
             let (items, _) = self.loader.parse_tasks_lenient(&path);
             let mut task_scope = task_scope.clone();
             task_scope.dirs.push(parent_directory(&path));
@@ -486,6 +516,9 @@ impl<'a> Checker<'a> {
                 let vars =
                     self.loader.load_variables(file).inspect_err(|_| play_scope.variables.clear());
                 for (name, node) in vars.into_iter().flatten() {
+                    if offline::marker_identity(&name, &node).is_some() {
+                        play_scope.variables.clear();
+                    }
                     if is_certain {
                         play_scope.variables.insert(name, node)
                     } else {
@@ -495,11 +528,11 @@ impl<'a> Checker<'a> {
             }
         }
         if let Some(first) = choices.first().filter(|_| !found) {
-            self.error(missing_file_error(
+            self.missing_file(
                 "variables file",
                 first,
                 &search_directories(task_scope, play_scope, "vars"),
-            ));
+            );
         }
     }
 
@@ -517,7 +550,7 @@ impl<'a> Checker<'a> {
         if !text.contains("{{") {
             let found = search_directories(task_scope, play_scope, kind)
                 .iter()
-                .map(|dir| dir.join(&text))
+                .map(|dir| offline::locate_project_file(dir.join(&text)))
                 .find(|path| path.exists());
             return found.into_iter().collect();
         }
@@ -618,6 +651,15 @@ pub(super) fn search_directories(
             Some(&play_scope.dir),
         ),
     }
+}
+
+/// Returns true if a missing file is kept out of the repository, and records that it is not checked.
+pub(super) fn record_if_private(name: &str, dirs: &[PathBuf]) -> bool {
+    let mut paths = dirs.iter().rev().map(|dir| offline::relocate(dir.join(name)));
+    paths
+        .find(|path| offline::is_private(path))
+        .map(|path| Cause::of_file(CauseKind::PrivateFile, &path).record())
+        .is_some()
 }
 
 /// The error for a file that was not found.

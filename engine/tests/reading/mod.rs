@@ -8,6 +8,7 @@ mod clouds;
 mod collection_names;
 mod config_file;
 mod explain;
+mod fresh_clone;
 mod language;
 mod limits;
 mod parsers;

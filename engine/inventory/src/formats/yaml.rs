@@ -31,7 +31,10 @@ pub(crate) fn read(root: &Node, builder: &mut InventoryBuilder) {
             }
             _ => crate::plugins::read(root, full_name, builder)
                 .or_else(|| super::script::run_ansible_plugin(root.place().source.path(), builder))
-                .unwrap_or_else(|| Err(Box::new(unknown_plugin(&name, key.place())))),
+                .unwrap_or_else(|| Err(Box::new(unknown_plugin(&name, key.place()))))
+                .or_else(|error| {
+                    super::substitute_hosts::recover(*error, root.place().source.path(), builder)
+                }),
         };
         builder.errors.extend(result.err().map(|error| *error));
         return;

@@ -180,10 +180,11 @@ pub struct AnsibleInstallation {
     pub python: PathBuf,
 }
 
+pub(super) static INSTALLATION: OnceLock<Option<AnsibleInstallation>> = OnceLock::new();
+
 /// Returns the ansible-core used by the `ansible-…` programs in `PATH`, or else by `python3`. The
 /// result is cached.
 pub fn ansible_installation() -> Option<&'static AnsibleInstallation> {
-    static INSTALLATION: OnceLock<Option<AnsibleInstallation>> = OnceLock::new();
     INSTALLATION
         .get_or_init(|| {
             let path = std::env::var_os("PATH").unwrap_or_default();

@@ -228,6 +228,16 @@ pub(crate) fn moved_name(kind: &str, name: &str) -> Option<String> {
 /// Returns instructions for installing the collection of a plugin that was not found; `None` if the
 /// name has no collection, or the collection is installed near one of the directories in `bases`.
 pub(crate) fn install_hint(kind: &str, name: &str, bases: &[impl AsRef<Path>]) -> Option<String> {
+    let collection = missing_collection(kind, name, bases)?;
+    Some(format!("`engine galaxy collection install {collection}` installs its collection"))
+}
+
+/// Returns the collection of a plugin, unless it has none or is installed near one of `bases`.
+pub(crate) fn missing_collection(
+    kind: &str,
+    name: &str,
+    bases: &[impl AsRef<Path>],
+) -> Option<String> {
     let name = moved_name(kind, name).unwrap_or_else(|| name.to_owned());
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
@@ -243,6 +253,5 @@ pub(crate) fn install_hint(kind: &str, name: &str, bases: &[impl AsRef<Path>]) -
     };
     let is_installed =
         is_core(collection) || bases.iter().any(|base| is_installed_near(base.as_ref()));
-    (!is_installed)
-        .then(|| format!("`engine galaxy collection install {collection}` installs its collection"))
+    (!is_installed).then(|| collection.to_owned())
 }

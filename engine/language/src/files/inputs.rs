@@ -45,6 +45,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
         let error = format!("it exceeds the file size limit of {} MiB", MAX_FILE_BYTES >> 20);
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
+    crate::offline::record_read(path);
     record_digest(path, digest::content_hash(&bytes));
     Ok(bytes)
 }

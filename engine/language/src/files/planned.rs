@@ -4,6 +4,7 @@
 //! The state is process-wide, like [`super::inputs`]. It is empty during apply.
 
 use crate::confinement;
+use crate::offline::{self, Cause, CauseKind};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -73,9 +74,9 @@ fn absolute_path(path: &Path) -> PathBuf {
         .map_or_else(|_| path.to_path_buf(), |path| path.components().collect())
 }
 
-/// Describes a path that `engine diff` may not read because it is outside the project.
-fn outside_repository(path: &Path) -> String {
-    format!("{}, which is outside the repository", path.display())
+/// Describes a path that a tolerant process lacks or may not read.
+fn private_file(path: &Path) -> String {
+    Cause::of_file(CauseKind::PrivateFile, path).label()
 }
 
 /// Clears all planned changes of local files, for a new run.
@@ -156,11 +157,14 @@ pub fn record_possible_writer(name: &str, arguments: &str) {
 pub fn first_existing(paths: impl IntoIterator<Item = PathBuf>, files_only: bool) -> PathLookup {
     let planned = read_planned();
     let mut missing = Vec::new();
-    for path in paths {
+    for path in paths.into_iter().map(offline::relocate) {
         match planned.lookup(&path, files_only) {
             PathLookup::Missing => missing.push(path),
             found => return found,
         }
+    }
+    if let Some(path) = missing.iter().find(|path| offline::is_private(path)) {
+        return PathLookup::Open(private_file(path));
     }
     // None of the paths exists. Any earlier task may have created one, unless one was removed after
     // the last such task.
@@ -219,7 +223,7 @@ pub fn glob_matches(
     is_match: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<PathBuf>, String> {
     if !confinement::may_read(pattern) || !on_disk.iter().all(|path| confinement::may_read(path)) {
-        return Err(outside_repository(pattern));
+        return Err(private_file(pattern));
     }
     let planned = read_planned();
     if planned.paths.is_empty() && planned.creators.is_empty() {
@@ -298,7 +302,7 @@ impl PlannedChanges {
     /// unknown until apply. With `files_only`, only a regular file counts.
     fn lookup(&self, path: &Path, files_only: bool) -> PathLookup {
         if !confinement::may_read(path) {
-            return PathLookup::Open(outside_repository(path));
+            return PathLookup::Open(private_file(path));
         }
         let exists_on_disk = || if files_only { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.creators.is_empty() {

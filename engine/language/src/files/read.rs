@@ -1,6 +1,6 @@
 //! Reads source files and builds diagnostics for files that cannot be read.
 
-use super::{decode, inputs};
+use super::{decode, encrypted, inputs};
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Source, SourceLocation};
 use std::path::{Path, PathBuf};
@@ -21,6 +21,9 @@ impl Source {
     /// # Errors
     /// The bytes are not valid text. The message points at the first invalid byte.
     pub fn decode(path: &Path, bytes: Vec<u8>) -> Result<Source> {
+        if let Some(identity) = encrypted::identify_git_crypt(path, &bytes) {
+            return Ok(encrypted::substitute(path, &identity));
+        }
         match decode::decode_text(bytes) {
             Ok(text) => Ok(Source::new(path, text)),
             Err(error) => Err(Box::new(encoding_error(path, &error))),

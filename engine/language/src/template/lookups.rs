@@ -25,6 +25,7 @@ use super::values::frame::{self, Frame};
 use super::values::{containers, lazy_value, taint};
 use crate::confinement::{self, Identity, IdentityBuilder};
 use crate::diagnostic::{Diagnostic, Kind, Result};
+use crate::offline::{self, Cause, CauseKind};
 use crate::plugins::{Kind as PluginKind, Plugin};
 use crate::yaml::Node;
 use minijinja::{Error, Value as JinjaValue};
@@ -93,7 +94,18 @@ impl Implementation {
     ) -> std::result::Result<Vec<Value>, Error> {
         match self {
             Implementation::BuiltIn(lookup) => {
-                lookup(request).map_err(|e| plugin_error("lookup", name, e))
+                let short_name = name.rsplit('.').next().unwrap_or(name);
+                lookup(request).map_err(|error| {
+                    // This machine may lack the credentials for a secret store.
+                    if offline::is_tolerant()
+                        && secrets::LOOKUPS.iter().any(|(store, _)| *store == short_name)
+                    {
+                        return taint::unknown_error(
+                            &Cause::new(CauseKind::Lookup, short_name).label(),
+                        );
+                    }
+                    plugin_error("lookup", name, error)
+                })
             }
             Implementation::User(plugin) => {
                 let results = plugins::run(plugin, name, &request.terms, request.options)?;
@@ -133,7 +145,7 @@ impl Implementation {
                 Ok(())
             }
             _ if confinement::is_active() && !self.reads_only_project(short_name) => {
-                Err(taint::unknown_error(&format!("the lookup `{short_name}`")))
+                Err(taint::unknown_error(&Cause::new(CauseKind::Lookup, short_name).label()))
             }
             _ if speculation::is_speculative() => Err(template_error("its task has not started")),
             Implementation::BuiltIn(_) if !EXTERNAL_LOOKUPS.contains(&short_name) => Ok(()),
@@ -164,6 +176,9 @@ fn find(name: &str) -> std::result::Result<Implementation, Error> {
     });
     if let Some(plugin) = plugins::find(PluginKind::Lookup, name, &native)? {
         return Ok(Implementation::User(plugin));
+    }
+    if builtin.is_none() {
+        plugins::require_installed(PluginKind::Lookup, name)?;
     }
     let not_found = || {
         let error = Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
@@ -223,9 +238,8 @@ pub(crate) fn lookup_function(
             return Ok(to_jinja(if wants_list { Value::list([]) } else { Value::Null }));
         }
         // A placeholder lets partial rendering show the rest of the template.
-        (Err(_), _) if confinement::is_active() && taint::is_unknown() => {
-            let short_name = name.rsplit('.').next().unwrap_or(&name);
-            return Ok(taint::unknown_value(&format!("the lookup `{short_name}`")));
+        (Err(_), _) if offline::is_tolerant() && taint::is_unknown() => {
+            return Ok(taint::unknown_value(&taint::first_unknown().unwrap_or_default()));
         }
         // The result is undefined as the variable itself would be, so that `default` applies to it.
         (Err(e), _)
@@ -304,7 +318,11 @@ fn render_terms_and_run(
     module: &str,
     frame: &Arc<Frame>,
 ) -> Result<Value> {
-    let lookup = find(name).map_err(|e| Box::new(to_diagnostic(&e, terms.place(), None, frame)))?;
+    let (lookup, missing) = taint::run_isolated(|| frame.run_as_current(|| find(name)));
+    if !missing.unknown.is_empty() {
+        return Ok(Value::unknown(missing.unknown_names()));
+    }
+    let lookup = lookup.map_err(|e| Box::new(to_diagnostic(&e, terms.place(), None, frame)))?;
     let short_name = name.rsplit('.').next().unwrap_or(name);
     let value = match (short_name, terms.as_list()) {
         ("first_found", Some(items)) => Value::list(render_defined_terms(items, frame)?),

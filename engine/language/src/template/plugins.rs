@@ -4,6 +4,7 @@ use super::rendering::plugins as user_plugins;
 use super::syntax::rewrite::{DISPATCH_PLUGIN, PluginResolver};
 use super::values::call_arguments::Call;
 use super::values::errors::with_plugin_hint;
+use super::values::taint;
 use super::{filters, jinja_tests, lookups};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
 use crate::plugins::Kind;
@@ -66,7 +67,11 @@ impl PluginResolver for Resolver {
 /// by their first argument.
 pub(super) fn register_dispatchers(environment: &mut Environment<'static>) {
     environment.add_filter(DISPATCH_PLUGIN, |args: Rest<ValueOrKwargs>| {
-        call(Kind::Filter, Call::filter_with_empty_else(args)?)
+        call(Kind::Filter, Call::filter_with_empty_else(args)?).or_else(|error| {
+            // A placeholder lets partial rendering show the rest of the template.
+            let label = taint::first_unknown().filter(|_| crate::offline::is_tolerant());
+            label.map(|label| taint::unknown_value(&label)).ok_or(error)
+        })
     });
     environment.add_test(DISPATCH_PLUGIN, |args: Rest<ValueOrKwargs>| {
         call(Kind::Test, Call::filter_with_empty_else(args)?).map(|v| v.is_true())

@@ -1,32 +1,40 @@
-//! Placeholders for the encrypted files that the sandboxed `engine diff` cannot decrypt.
+//! Placeholders for the encrypted files that a tolerant process cannot decrypt.
 
 use super::{Vault, is_encrypted, sops};
 use crate::confinement::{self, Identity};
+use crate::files::encrypted;
+use crate::offline::{self, CauseKind};
 use crate::source::Source;
 use protocol::value::Value;
 use std::path::Path;
 
 impl Vault {
-    /// In `engine diff` (a confined process), returns a digest of a file's content if it is
-    /// encrypted with Ansible Vault and no password decrypts it.
+    /// In `engine diff`, `engine check` and `engine explain`, returns a digest of a file's content if
+    /// it is encrypted and no password decrypts it.
     pub fn digest_if_undecryptable(&self, path: &Path, bytes: &[u8]) -> Option<Identity> {
-        let description = || format!("the encrypted file {}", path.display());
-        (confinement::is_active()
+        if offline::is_tolerant()
             && is_encrypted(bytes)
-            && self.decrypt_if_encrypted(path, bytes).is_err())
-        .then(|| Identity::of_input(&description(), bytes))
+            && self.decrypt_if_encrypted(path, bytes).is_err()
+        {
+            return Some(encrypted::identify(CauseKind::Vault, path, bytes));
+        }
+        encrypted::identify_git_crypt(path, bytes)
     }
 
-    /// Returns a variables file that stands in for one that cannot be decrypted.
+    /// Returns a variables file that stands in for one that cannot be decrypted. A SOPS file
+    /// that turns out to have a key is returned decrypted.
     pub(super) fn placeholder_for(&self, source: &Source) -> Option<Source> {
         let path = source.path();
         if let Some(identity) = self.digest_if_undecryptable(path, source.text().as_bytes()) {
-            let marker =
-                (confinement::unreadable_source_variable(path), Value::from(identity.label()));
-            return Some(Source::new(path, Value::map([marker]).to_json().to_string()));
+            return Some(encrypted::substitute(path, &identity));
         }
         if !sops::may_be_encrypted(source.text()) {
             return None;
+        }
+        if !confinement::is_active()
+            && let Ok(decrypted) = sops::decrypt_variables(source)
+        {
+            return decrypted;
         }
         let file = crate::yaml::parse(source).ok()?.nodes.first()?.raw_value();
         services::sops::metadata(&file)?;

@@ -43,7 +43,14 @@ impl Run {
                     occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 inspector.enter_playbook_dir(&dir);
-                let (play, steps) = play::prepare_without_running(self, &occurrence, &dir)?;
+                self.fleet.reset_guesses();
+                let (play, steps) = match play::prepare_without_running(self, &occurrence, &dir) {
+                    Ok(prepared) => prepared,
+                    Err(errors) => {
+                        self.tolerate(errors, &occurrence.play.path)?;
+                        continue;
+                    }
+                };
                 for step in &steps {
                     inspect::record_secret_arguments(inspector, step);
                     inspector.add_secret_names(self.secrets_of_included_role(step, &dir));

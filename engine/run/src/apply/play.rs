@@ -160,7 +160,10 @@ pub(crate) async fn run(
     occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<(), Vec<Diagnostic>> {
-    let play = prepare(run, occurrence, dir)?;
+    let mut play = prepare(run, occurrence, dir)?;
+    if language::confinement::is_active() {
+        play.hosts.extend(run.fleet.assume_hosts(&play.pattern, run.options.limit.as_deref()));
+    }
     let Some(certain) = possible_hosts::assume(run, &play.pattern) else {
         return run_selected(run, occurrence, dir, play).await;
     };
@@ -176,7 +179,10 @@ async fn run_selected(
     SelectedPlay { name, pattern, vars, hosts, scope }: SelectedPlay,
 ) -> Result<(), Vec<Diagnostic>> {
     run.package_tasks.begin_play();
-    check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
+    // Groups may be missing only because the inventory is incomplete.
+    if !run.is_tolerant() {
+        check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
+    }
     offline::begin_play(run, &name, &hosts, dir, &occurrence.play.place);
     let is_partial = run.tracks_skipped_tasks()
         && run.is_partial_selection(&occurrence.play.hosts, &pattern, &hosts);
@@ -413,6 +419,8 @@ fn compile(
     let strategy = match strategy.as_deref().map(|s| s.rsplit('.').next().unwrap_or(s)) {
         None | Some("linear") => Strategy::Linear,
         Some("free" | "host_pinned") => Strategy::Free,
+        // A strategy plugin does not affect what tasks declare.
+        Some(_) if run.is_tolerant() => Strategy::Linear,
         Some(other) => {
             let error = Diagnostic::input(format!("unknown strategy `{other}`"));
             let error = play.strategy.iter().fold(error, |e, n| e.at(n.place()));

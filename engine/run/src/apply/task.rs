@@ -108,7 +108,9 @@ async fn run_and_commit(
             });
         }
         Err(error) => {
-            run.stop_with_error(*error);
+            if let Err(error) = language::unstable::offline::tolerate(error, &task.path) {
+                run.stop_with_error(*error);
+            }
             return Ok(None);
         }
     };
@@ -129,6 +131,7 @@ async fn run_and_commit(
         ctx.start().await;
     }
     inspect::begin_task(&ctx, step, Reachability::Certain);
+    offline::examine_task(&ctx);
     let started = Instant::now();
     let outcome = match step.is_include() {
         true => include::request_include(&ctx, step, host).await,

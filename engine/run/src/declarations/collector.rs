@@ -38,8 +38,6 @@ struct State {
     query_counts: HashMap<(String, String), usize>,
     /// The unreadable sources of variables that have been declared, as host and digest.
     unreadable: BTreeSet<(String, String)>,
-    /// The hosts on which a task may have changed the inventory.
-    hosts_changing_inventory: BTreeSet<String>,
 }
 
 impl std::fmt::Debug for Collector {
@@ -60,7 +58,6 @@ impl Collector {
             recurring_handlers: HashSet::new(),
             query_counts: HashMap::new(),
             unreadable: BTreeSet::new(),
-            hosts_changing_inventory: BTreeSet::new(),
         };
         Collector {
             snapshot,
@@ -163,15 +160,6 @@ impl Collector {
     /// Returns true the first time that it is called for this host and source of variables.
     pub(crate) fn is_new_source(&self, host: &str, source: &Identity) -> bool {
         lock(&self.state).unreadable.insert((host.to_owned(), source.digest().to_owned()))
-    }
-
-    pub(crate) fn record_inventory_change(&self, host: &str) {
-        lock(&self.state).hosts_changing_inventory.insert(host.to_owned());
-    }
-
-    /// Returns the hosts on which a task may have changed the inventory in an unknown way.
-    pub(crate) fn hosts_changing_inventory(&self) -> BTreeSet<String> {
-        lock(&self.state).hosts_changing_inventory.clone()
     }
 
     /// Returns the recorded result of a host's query. A repeated query gets the next result.

@@ -254,7 +254,15 @@ impl Inspector {
         let hosts = scope.host_name().into_iter().chain(other_hosts.iter().map(String::as_str));
         let hosts_lacking_facts = hosts
             .filter(|host| read(&scope.fleet.host_variables(host).open).has_read_missing_fact());
-        lock(&self.hosts_without_facts).extend(hosts_lacking_facts.map(str::to_owned));
+        for host in hosts_lacking_facts {
+            let sources = HostScope::of_host(&scope.fleet, host).hidden_sources();
+            if sources.unreadable.iter().all(|(source, _)| source.marker.is_none()) {
+                lock(&self.hosts_without_facts).extend([host.to_owned()]);
+            } else {
+                let note = "facts are gathered only with `--facts always`, because a file that cannot be read may set how to connect";
+                self.notes.add(note.to_owned());
+            }
+        }
     }
 
     /// Adds a note if variables of any name may have been set by something that could not be

@@ -162,6 +162,9 @@ impl Explainer<'_> {
         if variable.repeated {
             return variable;
         }
+        for cause in scope.hidden_sources().doubts(&scope, &reference.name) {
+            self.notes.add_cause(cause);
+        }
         let candidates = self.candidates(&scope, reference);
         let secrecy = match &value {
             _ if is_masked => Secrecy::All,

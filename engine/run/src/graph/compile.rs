@@ -4,6 +4,7 @@
 mod arguments;
 mod files;
 mod gathering;
+mod recovery;
 mod roles;
 mod unknown_tags;
 
@@ -13,6 +14,7 @@ use crate::vars::{Fleet, HostScope, PlayInstance};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;
 use language::template::Templates;
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use playbook::{Action, Block, Item, Keywords, Loader, Task, Vars, library};
 use protocol::value::Value;
@@ -78,6 +80,8 @@ struct PlayExpander<'a> {
     play: &'a Arc<PlayInstance>,
     out: Expansion,
     depth: usize,
+    /// True while the error about a cycle of imports is passed up.
+    has_cycle: bool,
     /// True within a block of handlers.
     in_handler_block: bool,
     /// The number of steps produced by each source line.
@@ -130,7 +134,9 @@ impl Compiler {
         // Role variables are visible to the whole play, so load them before the first task.
         let mut roles = Vec::new();
         for role in &source_play.roles {
-            expander.resolve_role(role, &context, None, None, &mut roles)?;
+            expander.or_substitute(&role.place, &context, |expander| {
+                expander.resolve_role(role, &context, None, None, &mut roles)
+            })?;
         }
         let role_handlers = take(&mut expander.out.handlers);
         expander.expand_selected_items(&source_play.pre_tasks, &context)?;
@@ -166,7 +172,7 @@ impl Compiler {
             // A handler may notify one that is defined before it, so flush once more.
             expander.push_step(StepKind::Flush(None), context.clone(), &context);
         }
-        Ok(expander.out)
+        Ok(expander.finish())
     }
 
     /// The steps of an included task file.
@@ -182,7 +188,7 @@ impl Compiler {
         let context = with_search_dir(context, file);
         expander.check_depth(file)?;
         expander.expand_selected_items(&items, &context)?;
-        Ok(expander.out)
+        Ok(expander.finish())
     }
 
     /// The steps of an included role.
@@ -195,7 +201,7 @@ impl Compiler {
     ) -> Result<Expansion> {
         let mut expander = PlayExpander::new(self, fleet, play, context.dirs.len());
         expander.expand_role_call(role, context)?;
-        Ok(expander.out)
+        Ok(expander.finish())
     }
 
     /// Turns handlers into steps, numbered from `first`.
@@ -220,7 +226,7 @@ impl Compiler {
             };
             // A handler runs regardless of its tags, because a selected task notified it.
             expander.expand_items(std::slice::from_ref(item), context, false)?;
-            for step in expander.out.steps {
+            for step in expander.finish().steps {
                 let StepKind::Task(task) = &step.kind else { continue };
                 let kind = StepKind::Handler(task.clone(), first + handlers.len());
                 handlers.push(Handler { step: Arc::new(Step { kind, ..(*step).clone() }) });
@@ -251,6 +257,7 @@ impl<'a> PlayExpander<'a> {
             play,
             out: Expansion::default(),
             depth,
+            has_cycle: false,
             in_handler_block: false,
             steps_per_line: HashMap::new(),
         }
@@ -288,6 +295,9 @@ impl<'a> PlayExpander<'a> {
             e.note(format!("`{keyword}` is resolved before any host is known, so facts and host variables cannot be used here"))
                 .hint(format!("use `{include}` when the name depends on a host"))
         })?;
+        if let Some(cause) = value.first_unknown().filter(|_| offline::is_tolerant()) {
+            return Err(Box::new(Diagnostic::unknown(keyword, cause).at(node.place())));
+        }
         Ok(value.to_string())
     }
 
@@ -379,8 +389,12 @@ impl<'a> PlayExpander<'a> {
     ) -> Result<()> {
         for item in items {
             match item {
-                Item::Task(task) => self.expand_task(task, context, filter_by_tags)?,
-                Item::Block(block) => self.expand_block(block, context, filter_by_tags)?,
+                Item::Task(task) => self.or_substitute(&task.place, context, |expander| {
+                    expander.expand_task(task, context, filter_by_tags)
+                })?,
+                Item::Block(block) => self.or_substitute(&block.place, context, |expander| {
+                    expander.expand_block(block, context, filter_by_tags)
+                })?,
             }
         }
         Ok(())
@@ -461,6 +475,11 @@ impl<'a> PlayExpander<'a> {
         filter_by_tags: bool,
     ) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
+        if playbook::substitute::content_of(task).is_some() {
+            // Its tasks may have any tags.
+            self.push_step(StepKind::Task(task.clone()), context, outer);
+            return Ok(());
+        }
         if let Some(survey) = &mut *language::locks::lock(&self.compiler.tag_survey) {
             survey.add(task, &context, self.play);
         }
@@ -527,7 +546,9 @@ impl<'a> PlayExpander<'a> {
                     .map(|error| error.at(&task.place)),
             );
         }
-        if always_runs_and_is_fatal(task, &context) {
+        // An offline run calls no module, so nothing else would find these errors.
+        let is_only_chance = offline::is_tolerant() && !is_failure_handled(task, &context);
+        if always_runs_and_is_fatal(task, &context) || is_only_chance {
             let has_defaults = super::check::may_have_defaults(
                 task,
                 context.others.get("module_defaults").into_iter().flatten(),
@@ -542,13 +563,18 @@ impl<'a> PlayExpander<'a> {
                 self.out.problems.push(super::check::stray_text_error(task));
             }
         }
-        // An unknown module cannot be rescued. A confined process cannot look for the modules of an
-        // installed Ansible, and does not need them.
-        if context.when.is_empty() && !language::confinement::is_active() {
+        // An unknown module cannot be rescued.
+        if context.when.is_empty() {
             let module = &task.action.module;
             let is_known = playbook::is_builtin_module(module) || module.contains("{{");
             if !is_known && !library::module_exists_among(module, &task.path, &collections) {
-                self.out.problems.push(playbook::unknown_module_error(module, &task.action.place));
+                if offline::is_tolerant() {
+                    Cause::new(CauseKind::Module, module).record();
+                } else {
+                    self.out
+                        .problems
+                        .push(playbook::unknown_module_error(module, &task.action.place));
+                }
             }
         }
         let kind = if is_meta("flush_handlers") {
@@ -635,10 +661,14 @@ fn always_runs_and_is_fatal(task: &Task, context: &Context) -> bool {
 /// Returns true if a task's failure definitely ends the play: it has no loop, `failed_when`,
 /// `ignore_errors` or `rescue`.
 fn failure_is_fatal(task: &Task, context: &Context) -> bool {
+    task.looped.is_none() && !is_failure_handled(task, context)
+}
+
+fn is_failure_handled(task: &Task, context: &Context) -> bool {
     let failure_ignored =
         task.failed_when.is_some() || context.others.contains_key("ignore_errors");
     let rescued = context.sections.iter().any(|s| s.rescues && s.part == SectionKind::Body);
-    task.looped.is_none() && !failure_ignored && !rescued
+    failure_ignored || rescued
 }
 
 /// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the

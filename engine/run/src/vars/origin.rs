@@ -5,8 +5,8 @@ use super::{VariableSources, magic};
 use language::template::Binding;
 use std::ops::ControlFlow;
 
-/// The part of a scope that holds a value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The part of a scope that holds a value, highest precedence first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
     Magic,
     ExtraVars,
@@ -31,6 +31,16 @@ pub(crate) enum Origin {
     RoleDefaults,
     /// The keyword, option or default behind a connection variable.
     ConnectionDefault,
+}
+
+impl Origin {
+    /// Returns true if this level has a higher precedence than `other`.
+    pub(super) fn overrides(self, other: Origin) -> bool {
+        match (self, other) {
+            (Origin::Inventory(layer), Origin::Inventory(other_layer)) => layer > other_layer,
+            _ => self < other,
+        }
+    }
 }
 
 impl VariableSources {

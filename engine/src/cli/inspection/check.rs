@@ -3,7 +3,7 @@
 use crate::check::{Finding, Report, Severity, check};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
-use crate::cli::setup::inventory::inventory_sources;
+use crate::cli::setup::inventory::{inventory_sources, require_named_sources};
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::playbooks::{default_playbook, resolve_playbooks};
 use inventory::Inventory;
@@ -46,6 +46,8 @@ enum Format {
 
 impl Check {
     pub(in crate::cli) fn run(&self) -> CommandResult {
+        language::unstable::offline::enable();
+        require_named_sources(&self.hosts)?;
         let config = Config::read();
         let mut sources = inventory_sources(&self.hosts, &config);
         // A missing inventory is only a warning if it comes from the configuration, because a check

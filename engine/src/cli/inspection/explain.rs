@@ -106,6 +106,7 @@ enum EvaluationScope {
 
 impl Explain {
     pub(in crate::cli) fn run(&self) -> CommandResult {
+        language::unstable::offline::enable();
         let subject = self.subject()?;
         let mut session = self.open_session(&subject)?;
         let question = Question {

@@ -7,6 +7,7 @@ use language::diagnostic::Diagnostic;
 use language::template::Binding;
 use language::vault::Vault;
 use run::vars::parse_extra_vars;
+use std::path::Path;
 use std::sync::Arc;
 
 /// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
@@ -22,6 +23,18 @@ pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> 
         .filter(|p| !p.is_empty())
         .map(|p| config.setting_path("ANSIBLE_INVENTORY", p).display().to_string())
         .collect()
+}
+
+/// Fails if `-i` names a missing file that a tolerant process would take for a private one.
+pub(crate) fn require_named_sources(options: &InventoryOptions) -> Result<(), Vec<Diagnostic>> {
+    let mut files =
+        options.inventory.iter().filter(|source| !inventory::is_host_list(source)).map(Path::new);
+    match files.find(|file| !file.is_symlink() && language::unstable::offline::is_private(file)) {
+        Some(file) => {
+            Err(language::files::file_read_error(file, &std::io::ErrorKind::NotFound.into()).into())
+        }
+        None => Ok(()),
+    }
 }
 
 /// Reads only the inventory, for commands without a playbook. Errors in variable files are deferred

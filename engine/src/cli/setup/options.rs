@@ -77,6 +77,31 @@ impl VaultOptions {
         sources
     }
 
+    /// Reads the passwords for a command that can do without them. It runs no script and shows no
+    /// prompt that only `ansible.cfg` asks for, and fails only for the sources in these options.
+    fn read_available(
+        &self,
+        config: &Config,
+    ) -> Result<(Vec<language::vault::VaultPassword>, Vec<Diagnostic>), Vec<Diagnostic>> {
+        use std::os::unix::fs::PermissionsExt;
+        let chosen_by_user = self.password_sources(&Config::default());
+        let is_plain_file = |source: &str| {
+            let path =
+                if source.starts_with("~/") { config.resolve_path(source) } else { source.into() };
+            path.metadata()
+                .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 == 0)
+        };
+        let mut sources = self.password_sources(config);
+        sources.retain(|source| {
+            chosen_by_user.contains(source) || !source.is_prompt() && is_plain_file(&source.source)
+        });
+        let is_optional = self.ids.is_empty() && self.password_files.is_empty() && !self.ask;
+        match language::vault::read_passwords(&sources, &super::passwords::prompt_password) {
+            Err(warnings) if is_optional => Ok((Vec::new(), warnings)),
+            result => result,
+        }
+    }
+
     /// Reads the vault passwords. If only some can be read, prints a warning for each of the
     /// others.
     ///
@@ -85,6 +110,7 @@ impl VaultOptions {
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
         let (secrets, missing) = match &self.received {
             Some(secrets) => (secrets.clone(), Vec::new()),
+            None if language::unstable::offline::is_tolerant() => self.read_available(config)?,
             None => language::vault::read_passwords(
                 &self.password_sources(config),
                 &super::passwords::prompt_password,

@@ -1,7 +1,7 @@
 //! Builds runs from options: configuration, inventory, variables, loader and connections.
 
 use super::config::Config;
-use super::inventory::{check_limit, inventory_sources, read_options};
+use super::inventory::{check_limit, inventory_sources, read_options, require_named_sources};
 use super::options::PlanningOptions;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use super::passwords::has_prompted;
@@ -189,6 +189,7 @@ impl Session {
         let opened_at = Instant::now();
         let playbook = &with_configured_tags(playbook, config);
         let inventory_sources = inventory_sources(hosts, config);
+        require_named_sources(hosts)?;
         let vault = hosts.vault.open(config)?;
         let inventory_options = read_options(hosts, &playbook.extra_vars, config, &vault)?;
         let inventory = if hosts.records_origins {
@@ -331,8 +332,6 @@ impl Session {
     /// Turns off what an offline run cannot use.
     fn prepare_for_offline_run(&mut self) {
         self.options.cache = None;
-        // Every task may notify its handlers here, although an apply fails only after a change.
-        self.run_options.error_on_missing_handler = false;
         self.disable_ledger();
         self.disable_prompts();
     }

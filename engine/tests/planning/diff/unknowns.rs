@@ -1,5 +1,7 @@
 //! A diff reports a value that it cannot evaluate only if the value may have changed.
 
+mod incomplete;
+
 use super::{
     DIFF, NO_CHANGES, changes, commit, edit, git, playbook, repository, stage, write_script,
 };

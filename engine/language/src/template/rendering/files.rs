@@ -54,8 +54,16 @@ pub(crate) fn find_included(
     let frame = Frame::current();
     let directories = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
     directories.into_iter().chain(outermost_dir).chain(parent_dir).find_map(|directory| {
-        let path = directory.join(name);
-        let mut source = Source::read(&path).ok()?;
+        let path = crate::offline::relocate(directory.join(name));
+        let bytes = crate::files::inputs::read(&path).ok()?;
+        if let Some(identity) = frame
+            .as_ref()
+            .and_then(|frame| frame.engine().vault().digest_if_undecryptable(&path, &bytes))
+        {
+            taint::unknown_error(&identity.label());
+            return Some((path, protocol::value::UNKNOWN_PLACEHOLDER.to_owned()));
+        }
+        let mut source = Source::decode(&path, bytes).ok()?;
         if let Some(frame) = &frame {
             source = frame.engine().vault().decrypt_source(source).ok()?;
         }

@@ -4,6 +4,7 @@
 use super::{evaluate, files};
 use crate::collections::{plugin_names, redirects};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
+use crate::offline::{self, Cause, CauseKind};
 use crate::plugins::{self, Kind, Plugin, PluginRequest};
 use crate::source::SourceLocation;
 use crate::template::scope::{cache, speculation};
@@ -145,13 +146,40 @@ pub(crate) fn is_user_plugin(kind: Kind, name: &str, native: &[&str]) -> bool {
     builtin_name(kind, name, native).is_none() || !matches!(find(kind, name, native), Ok(None))
 }
 
+/// In a tolerant process, makes the result unknown if a plugin that was not found may belong to a
+/// collection or role that is not installed.
+pub(crate) fn require_installed(kind: Kind, name: &str) -> Result<(), Error> {
+    if !offline::is_tolerant() {
+        return Ok(());
+    }
+    let may_be_in_role = || {
+        !name.contains('.')
+            && !native_names(kind)
+                .iter()
+                .any(|native| protocol::arguments::is_single_typo(name, native))
+            && offline::causes().iter().any(|cause| cause.kind == CauseKind::Role)
+    };
+    let cause = match plugin_names::missing_collection(kind.as_str(), name, &plugins::base_dirs()) {
+        Some(collection) => Cause::new(CauseKind::Collection, collection),
+        None if may_be_in_role() => Cause::new(CauseKind::Plugin, name),
+        None => return Ok(()),
+    };
+    Err(taint::unknown_error(&cause.label()))
+}
+
 /// Calls a user's filter or test.
 pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Error> {
     let redirected = follow_redirects(kind, name, native_names(kind))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))?;
-    let Some(plugin) = find_python_plugin(kind, &redirected, false)
-        .map_err(|diagnostic| from_diagnostic(*diagnostic))?
+    let Some(plugin) = find_python_plugin(kind, &redirected, false).map_err(|diagnostic| {
+        // This machine may lack Python, or a library that the plugin imports.
+        if offline::is_tolerant() {
+            return taint::unknown_error(&Cause::new(CauseKind::Plugin, name).label());
+        }
+        from_diagnostic(*diagnostic)
+    })?
     else {
+        require_installed(kind, &redirected)?;
         let unknown = if kind == Kind::Filter {
             JinjaErrorKind::UnknownFilter
         } else {
@@ -184,7 +212,7 @@ pub(crate) fn run(
         return Err(template_error("its task has not started"));
     }
     if crate::confinement::is_active() {
-        return Err(taint::unknown_error(&format!("the {} `{name}`", plugin.kind.as_str())));
+        return Err(taint::unknown_error(&Cause::new(CauseKind::Plugin, name).label()));
     }
     let kwargs = call
         .named

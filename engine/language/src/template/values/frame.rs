@@ -239,6 +239,18 @@ impl Frame {
         value_if_defined(&slot, name)
     }
 
+    /// Returns a variable's binding, without rendering it.
+    pub(super) fn binding(&self, name: &str) -> Option<Binding> {
+        cache::lookup(&self.scope, self.is_host(), name)
+    }
+
+    /// Returns false if nothing suggests that a word is the name of a variable.
+    pub(super) fn may_define(&self, word: &str) -> bool {
+        self.binding(word).is_some()
+            || self.scope.open(word).is_some()
+            || unreadable::has_conventional_prefix(word)
+    }
+
     /// Wraps a value as secret if the scope marks the variable `name` as secret.
     fn mark_if_secret(&self, name: &str, slot: LazyValue) -> LazyValue {
         match slot {

@@ -4,15 +4,18 @@
 //! Rendering stops at the first unknown value, so it does not show what else the result depends on.
 //! The template's text is therefore searched for the variables and files that it may read. A
 //! variable counts by its value and not by its name, so renaming or moving it keeps the identity.
-//! If in doubt, an input is included: that may report a spurious change, but never hides one.
+//! If a file's name is unknown, the files that it may be are not hashed, because a change to one
+//! would be blamed on every such value. They are recorded as partly evaluated instead.
 
-mod files;
+pub(crate) mod files;
 mod tokens;
 
-use super::frame::Frame;
+use super::frame::{Frame, ScopeDict};
 use super::{convert, taint};
 use crate::confinement::{self, Identity, IdentityBuilder};
+use crate::offline::{self, Cause, CauseKind, FileUse};
 use crate::source::SourceLocation;
+use crate::template::scope::Binding;
 use minijinja::Value as JinjaValue;
 use minijinja::value::ValueKind;
 use protocol::value::Value;
@@ -127,13 +130,7 @@ impl<'a> Template<'a> {
             inputs.builder.add_text(&format!("{name}={value}"));
         }
         inputs.template_dir = self.location.source.path().parent().map(Path::to_owned);
-        if self.has_default_syntax() {
-            let terms = inputs.resolve(&tokenize(self.text), self.location);
-            inputs.add_terms(&terms);
-        } else {
-            inputs.builder.add_text(self.text);
-            inputs.add_words(&files::words_in(self.text).map(str::to_owned).collect());
-        }
+        inputs.add_template(self);
         inputs.finish()
     }
 }
@@ -142,7 +139,20 @@ impl<'a> Template<'a> {
 /// read.
 pub(crate) fn identify_paths(paths: &[PathBuf], frame: &Arc<Frame>) -> Identity {
     let mut inputs = Inputs::new(frame);
-    paths.iter().for_each(|path| inputs.add_path(path));
+    for path in paths {
+        for file in files::files_below(path).iter() {
+            inputs.builder.add_text(&file.strip_prefix(path).unwrap_or(file).to_string_lossy());
+            // No module renders a directory.
+            inputs.add_file(if file == path { "templates" } else { "files" }, file);
+        }
+    }
+    inputs.finish()
+}
+
+/// Computes a digest of the files that a pattern may refer to.
+pub(crate) fn identify_matches(kind: &str, pattern: &str, frame: &Arc<Frame>) -> Identity {
+    let mut inputs = Inputs::new(frame);
+    inputs.add_matches(kind, pattern);
     inputs.finish()
 }
 
@@ -258,6 +268,9 @@ impl<'a> Inputs<'a> {
         after: &[Token<'_>],
     ) -> Option<(Term<'t>, usize)> {
         let frame = self.frame;
+        if !frame.may_define(name) {
+            return None;
+        }
         let mut builder = IdentityBuilder::default();
         let (found, dependencies) = taint::run_isolated(|| {
             let (mut value, mut length, mut depth) = (frame.lookup(name)?, 0, 0);
@@ -313,10 +326,10 @@ impl<'a> Inputs<'a> {
                 [_, Term::String(lookup), _, arguments @ ..] if LOOKUP_FUNCTIONS.contains(word) => {
                     self.add_lookup(lookup.rsplit('.').next().unwrap_or_default(), arguments);
                 }
-                // `from FILE import NAME` names its file once.
-                [Term::Token(_), ..] if *word == "import" => {}
-                arguments if INCLUDE_KEYWORDS.contains(word) => {
-                    self.add_file("templates", known_argument(arguments));
+                arguments
+                    if INCLUDE_KEYWORDS.contains(word) && starts_statement(&terms[..index]) =>
+                {
+                    self.add_matches("templates", &name_pattern(arguments));
                 }
                 _ => {}
             }
@@ -325,29 +338,47 @@ impl<'a> Inputs<'a> {
 
     /// Adds the files or variables that a call of the lookup `name` may read to the digest.
     fn add_lookup(&mut self, name: &str, arguments: &[Term<'_>]) {
-        let argument = known_argument(arguments);
+        let pattern = name_pattern(arguments);
         if name == "template" {
-            self.add_file("templates", argument);
+            self.add_matches("templates", &pattern);
         } else if FILE_LOOKUPS.contains(&name) {
-            self.add_file("files", argument);
+            self.add_matches("files", &pattern);
         } else if name == "vars" {
             self.reads_any_variable = true;
-        } else if let Some(argument) = argument {
+        } else {
             // The argument may name a script or an encrypted file of the project.
-            self.add_named_files("files", &argument);
+            self.add_named_files("files", &pattern);
         }
     }
 
-    /// Adds the file with this name to the digest, or all files of this `kind` if the name is
-    /// unknown.
-    fn add_file(&mut self, kind: &str, name: Option<String>) {
-        if let Some(name) = name.filter(|name| !name.contains(['*', '?'])) {
-            self.add_named_files(kind, &name);
+    /// Adds the files that a name with wildcards may refer to, unless nearly any file would match.
+    fn add_matches(&mut self, kind: &str, pattern: &str) {
+        if !pattern.contains(['*', '?']) {
+            self.add_named_files(kind, pattern);
             return;
         }
-        for directory in self.frame.search_path(kind) {
-            if directory.ends_with(kind) {
-                self.add_path(&directory);
+        let matches = files::matching(&self.frame.search_path(kind), kind, pattern);
+        if !files::is_specific(kind, pattern) {
+            self.doubt(kind, &matches);
+            return;
+        }
+        for file in &matches {
+            self.builder.add_text(&file.file_name().unwrap_or_default().to_string_lossy());
+            self.add_file(kind, file);
+        }
+    }
+
+    /// Records that these files, and the files that define their variables, may have effects that
+    /// the digest does not cover.
+    fn doubt(&self, kind: &str, candidates: &[PathBuf]) {
+        let partial = FileUse::Partial(Cause::new(CauseKind::DynamicName, kind));
+        for file in candidates {
+            offline::record_file(file, partial.clone());
+            let summary = (kind == "templates").then(|| files::summary(file));
+            for word in summary.iter().flat_map(|summary| &summary.words) {
+                if let Some(Binding::Source(node)) = self.frame.binding(word) {
+                    offline::record_file(node.place().source.path(), partial.clone());
+                }
             }
         }
     }
@@ -358,38 +389,50 @@ impl<'a> Inputs<'a> {
         directories.extend(self.template_dir.clone());
         let words = text.split(|c: char| c.is_whitespace() || c == '=');
         for name in std::iter::once(text).chain(words) {
-            let mut candidates = directories.iter().map(|directory| directory.join(name));
+            let mut candidates =
+                directories.iter().map(|directory| offline::relocate(directory.join(name)));
             if let Some(path) =
-                candidates.find(|path| confinement::may_read(path) && path.is_file())
+                candidates.find(|path| path.is_file() && confinement::may_read(path))
             {
-                self.add_path(&path);
+                self.add_file(kind, &path);
             }
         }
     }
 
-    /// Adds the content of a file or directory, and the variables that it mentions, to the digest.
-    fn add_path(&mut self, path: &Path) {
-        if path.exists() && self.added_paths.insert(path.to_owned()) {
-            let summary = files::summary(path);
-            self.builder.add_text(&summary.digest);
-            self.add_words(&summary.words);
+    /// Adds the content of a file to the digest, with its inputs if `kind` is `templates`.
+    fn add_file(&mut self, kind: &str, path: &Path) {
+        // A template may include itself under ever longer paths.
+        if !path.canonicalize().is_ok_and(|path| self.added_paths.insert(path)) {
+            return;
         }
+        offline::record_read(path);
+        let summary = files::summary(path);
+        let Some(text) = summary.template.as_ref().filter(|_| kind == "templates") else {
+            self.builder.add_text(&summary.digest);
+            return;
+        };
+        let outer_dir = self.template_dir.clone();
+        self.template_dir = outer_dir.clone().or_else(|| path.parent().map(Path::to_owned));
+        self.add_template(&Template::new(
+            text,
+            &SourceLocation::synthetic(&path.to_string_lossy()),
+        ));
+        self.template_dir = outer_dir;
     }
 
-    /// Adds the variables and files that a template containing these words may read to the digest.
-    fn add_words(&mut self, words: &BTreeSet<String>) {
-        for word in words {
-            self.add_variable(word);
+    /// Adds a template, and the variables and files that it may read, to the digest.
+    fn add_template(&mut self, template: &Template<'_>) {
+        let terms = self.resolve(&tokenize(template.text), template.location);
+        self.add_terms(&terms);
+        if template.has_default_syntax() {
+            return;
         }
+        // The tokens may be wrong, so any word may be a variable.
+        self.builder.add_text(template.text);
+        let words = files::words_in(template.text);
+        words.iter().for_each(|word| self.add_variable(word));
         if words.contains("hostvars") {
-            self.keys.extend(words.iter().cloned());
-        }
-        let has_any = |names: &[&str]| names.iter().any(|name| words.contains(*name));
-        if has_any(&INCLUDE_KEYWORDS[..3]) || has_any(&LOOKUP_FUNCTIONS) {
-            self.add_file("templates", None);
-        }
-        if has_any(&LOOKUP_FUNCTIONS) {
-            self.add_file("files", None);
+            self.keys.extend(words.into_iter().map(str::to_owned));
         }
     }
 
@@ -442,7 +485,8 @@ fn add_hosts(
         if names.is_empty() {
             add_value(builder, &variables, 0);
         }
-        for name in names {
+        let scope = variables.downcast_object_ref::<ScopeDict>()?;
+        for name in names.iter().filter(|name| scope.0.may_define(name)) {
             if let Some(value) = variables.get_attr(name).ok().filter(|v| !v.is_undefined()) {
                 builder.add_text(&format!("{host}.{name}"));
                 add_value(builder, &value, 0);
@@ -488,14 +532,36 @@ fn subscript(tokens: &[Token<'_>], frame: &Arc<Frame>) -> Option<(String, usize)
     }
 }
 
-/// Returns the first argument if it is a known string, or a concatenation of known strings.
-fn known_argument(terms: &[Term<'_>]) -> Option<String> {
-    match terms {
-        [Term::String(start), Term::Token(Token::Symbol("~" | "+")), rest @ ..] => {
-            Some(format!("{start}{}", known_argument(rest)?))
+/// Returns true if the term after these is the keyword of a statement.
+fn starts_statement(before: &[Term<'_>]) -> bool {
+    let last = before.iter().rfind(|term| !matches!(term, Term::Token(Token::Symbol("-" | "+"))));
+    matches!(last, Some(Term::Token(Token::Symbol("{%"))))
+}
+
+/// Returns the first argument as a file name with `*` for each part that is not a known string.
+fn name_pattern(terms: &[Term<'_>]) -> String {
+    let (mut pattern, mut start, mut depth) = (String::new(), 0, 0_usize);
+    for (index, term) in terms.iter().enumerate() {
+        let Term::Token(Token::Symbol(text) | Token::Word(text)) = term else { continue };
+        match *text {
+            "(" | "[" | "{" => depth += 1,
+            ")" | "]" | "}" if depth > 0 => depth -= 1,
+            _ if depth > 0 => {}
+            "if" | "or" => break,
+            "~" | "+" | "," | ")" | "-" | "%}" | "as" | "import" | "ignore" | "with"
+            | "without" => {
+                pattern += if let [Term::String(part)] = &terms[start..index] {
+                    part.as_str()
+                } else {
+                    "*"
+                };
+                if !matches!(*text, "~" | "+") {
+                    return pattern;
+                }
+                start = index + 1;
+            }
+            _ => {}
         }
-        [_, Term::Token(Token::Symbol("|" | "%" | "." | "[") | Token::Word("if")), ..] => None,
-        [Term::String(text), ..] => Some(text.clone()),
-        _ => None,
     }
+    "*".to_owned()
 }

@@ -1,8 +1,9 @@
 //! Converts YAML nodes that need no rendering to data.
 
 use super::frame::Frame;
-use crate::confinement::{self, Identity};
+use crate::confinement::Identity;
 use crate::diagnostic::Result;
+use crate::offline::{self, Cause, CauseKind};
 use crate::python::datetime::Temporal;
 use crate::template::datetime;
 use crate::template::syntax::is_template;
@@ -46,13 +47,15 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
 }
 
 /// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered. In
-/// `engine diff` (a confined process), a string that cannot be decrypted is unknown.
+/// a tolerant process, a string that cannot be decrypted is unknown.
 pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
     match frame.engine().vault().decrypt_string(text, node.place()) {
         Ok(plain) => Ok(Value::Str(plain).into_secret_with_ciphertext(text.into())),
-        Err(_) if confinement::is_active() => {
+        Err(_) if offline::is_tolerant() => {
             let ciphertext: String = text.split_whitespace().collect();
             let identity = Identity::of_input(&describe_secret(node), ciphertext.as_bytes());
+            Cause::of_file(CauseKind::Vault, node.place().source.path())
+                .record_for(identity.digest());
             Ok(Value::unknown(identity.label()))
         }
         Err(error) => Err(error),

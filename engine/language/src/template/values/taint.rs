@@ -111,6 +111,11 @@ pub(crate) fn unknown_value(description: &str) -> JinjaValue {
     }
 }
 
+/// Returns the label of an unknown value that the current computation depends on.
+pub(crate) fn first_unknown() -> Option<String> {
+    TAINT.with_borrow(|t| t.unknown.first().cloned())
+}
+
 /// Returns true if the current computation depends on an unknown value.
 pub(crate) fn is_unknown() -> bool {
     TAINT.with_borrow(|t| !t.unknown.is_empty())

@@ -1,10 +1,11 @@
-//! Variables from sources that the sandboxed `engine diff` cannot read, such as an encrypted file.
+//! Variables from sources that a tolerant process cannot read, such as an encrypted file.
 //!
 //! Their names are unknown, so any undefined variable could be among them. Assuming that would make
 //! every `default` and `is defined` unknown. A variable is therefore attributed to such a source
 //! only if it has the conventional prefix, or if the template fails without it.
 
 use crate::confinement::{self, Identity, IdentityBuilder};
+use crate::offline::{self, Cause, CauseKind};
 use crate::template::scope::{Binding, Scope, cache};
 use std::cell::Cell;
 use std::sync::Arc;
@@ -16,43 +17,90 @@ thread_local! {
     static ASSUMES_ALL_DEFINED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Returns digests of the variable sources in a scope that `engine diff` cannot read, such as
-/// encrypted files. `is_host` is true if the scope comes from `hostvars`.
-pub(crate) fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<Identity> {
-    if !confinement::is_active() {
+/// A source of variables that cannot be read.
+#[derive(Debug, Clone)]
+pub struct UnreadableSource {
+    /// Why it cannot be read.
+    pub cause: Cause,
+    /// A digest of its content, or of its name if it is missing.
+    pub identity: Identity,
+    /// The variable that has its precedence. It has none if no file names it.
+    pub marker: Option<String>,
+}
+
+/// Returns the sources of a scope's variables that cannot be read.
+pub fn unreadable_sources_in(scope: &Arc<dyn Scope>) -> Vec<UnreadableSource> {
+    sources(scope, false)
+}
+
+/// Like [`unreadable_sources_in`]. `is_host` is true if the scope comes from `hostvars`.
+fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<UnreadableSource> {
+    if !offline::is_tolerant() {
         return Vec::new();
     }
-    let identity = |marker: &String| match cache::lookup(scope, is_host, marker)? {
-        Binding::Source(node) => node.as_str().map(Identity::of_label),
-        Binding::Value(value) => value.as_str().map(Identity::of_label),
-        Binding::Scope(_) | Binding::Scopes(_) => None,
-    };
-    confinement::unreadable_source_variables().iter().filter_map(identity).collect()
+    let marked = confinement::unreadable_source_variables().into_iter().filter_map(|marker| {
+        let identity = match cache::lookup(scope, is_host, &marker)? {
+            Binding::Source(node) => Identity::of_label(node.as_str()?),
+            Binding::Value(value) => Identity::of_label(value.as_str()?),
+            Binding::Scope(_) | Binding::Scopes(_) => return None,
+        };
+        Some((identity, Some(marker)))
+    });
+    let all = marked.chain(offline::hidden_sources().into_iter().map(|identity| (identity, None)));
+    let mut sources: Vec<UnreadableSource> = all
+        .map(|(identity, marker)| {
+            let cause = Cause::of_identity(&identity)
+                .unwrap_or_else(|| Cause::new(CauseKind::PrivateFile, ""));
+            UnreadableSource { cause, identity, marker }
+        })
+        .collect();
+    sources.sort_by(|left, right| left.cause.cmp(&right.cause));
+    sources
+}
+
+/// Returns true if a name is attributed to an unreadable source even in a template that would
+/// succeed without it.
+pub(super) fn has_conventional_prefix(name: &str) -> bool {
+    name.starts_with(CONVENTIONAL_PREFIX)
 }
 
 /// Returns the label of the unknown value that replaces an undefined variable, if an unreadable
 /// source such as an encrypted file is assumed to define it.
 pub(super) fn unknown_label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option<String> {
-    if !name.starts_with(CONVENTIONAL_PREFIX) && !ASSUMES_ALL_DEFINED.get() {
+    if !has_conventional_prefix(name) && !ASSUMES_ALL_DEFINED.get() {
         return None;
     }
     let mut sources = sources(scope, is_host);
-    if sources.is_empty() {
-        return None;
-    }
-    sources.sort_by(|left, right| left.digest().cmp(right.digest()));
+    let likelihood = |source: &UnreadableSource| match source.cause.kind {
+        CauseKind::Vault | CauseKind::GitCrypt if has_conventional_prefix(name) => 2,
+        CauseKind::Role if !source.cause.is_role_of(name) => 0,
+        _ => 1,
+    };
+    let highest = sources.iter().map(likelihood).max()?;
+    sources.retain(|source| likelihood(source) == highest);
+    let first = sources.first()?;
     let mut builder = IdentityBuilder::default();
     builder.add_text(name);
-    sources.iter().for_each(|source| builder.add_identity(source));
-    let names: Vec<&str> =
-        sources.iter().flat_map(|source| source.causes().values()).map(String::as_str).collect();
-    Some(builder.finish().described_as(&format!("`{name}` from {}", names.join(" or "))).label())
+    // Most variables do not come from any particular one of several sources, so a change to one of
+    // them is reported once, and not for every value.
+    let description = if sources.len() == 1 {
+        if first.cause.kind != CauseKind::Role {
+            builder.add_identity(&first.identity);
+        }
+        format!("`{name}` from {}", first.cause)
+    } else {
+        format!("`{name}` from a file that cannot be read")
+    };
+    let identity = builder.finish().described_as(&description);
+    first.cause.record_for(identity.digest());
+    Some(identity.label())
 }
 
 /// Runs `render` assuming that unreadable sources, such as encrypted files, define every undefined
 /// variable. Returns `None` if there are no such sources.
 pub(crate) fn with_all_defined<T>(render: impl FnOnce() -> T) -> Option<T> {
-    if confinement::unreadable_source_variables().is_empty() {
+    if confinement::unreadable_source_variables().is_empty() && offline::hidden_sources().is_empty()
+    {
         return None;
     }
     let before = ASSUMES_ALL_DEFINED.replace(true);

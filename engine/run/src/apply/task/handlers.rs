@@ -17,7 +17,9 @@ pub(crate) fn notify(
         if ctx.run.mode.is_apply() { revert_after::rollback_timer(ctx, &ctx.scope)? } else { None };
     for (name, node) in names {
         let handler_numbers = ctx.batch.handlers_notified_by(ctx.run, &name);
-        if handler_numbers.is_empty() {
+        // In an offline run, every task may notify its handlers, although an apply fails only after a
+        // change.
+        if handler_numbers.is_empty() && !ctx.run.mode.is_offline() {
             let handlers = language::locks::lock(&ctx.batch.handlers);
             let handler_names: Vec<String> = handlers
                 .steps()

@@ -266,17 +266,25 @@ pub(crate) fn resolve_include(
             // Load the role now, so that a missing role fails this task and a `rescue` can handle
             // it.
             let sibling_roles_dir = context.role.as_ref().and_then(|role| role.role.path.parent());
-            let role = ctx
-                .run
-                .compiler
-                .loader
-                .load_role_among(
-                    &call.name,
-                    &ctx.batch.instance.dir,
-                    sibling_roles_dir,
-                    &context.collections(),
-                )
-                .map_err(|e| e.at(&call.place))?;
+            let (loader, dir) = (&ctx.run.compiler.loader, &ctx.batch.instance.dir);
+            let collections = context.collections();
+            // A wrong name fails only this task, and a substitute would show a secret name.
+            let role =
+                match loader.load_role_among(&call.name, dir, sibling_roles_dir, &collections) {
+                    Err(_)
+                        if !args.values().any(Value::has_secret)
+                            && loader.is_dependency(&call.name, dir, &collections) =>
+                    {
+                        loader.load_role_or_substitute(
+                            &call.name,
+                            dir,
+                            sibling_roles_dir,
+                            &collections,
+                            &call.place,
+                        )?
+                    }
+                    role => role.map_err(|e| e.at(&call.place))?,
+                };
             let tasks = role.tasks(&call.tasks_from).map_err(LoadError::from_parser)?;
             role.handlers(&call.handlers_from).map_err(LoadError::from_parser)?;
             for (subdirectory, file) in

@@ -7,11 +7,14 @@
 mod attributes;
 mod conditions;
 mod content;
+mod guesses;
 mod handlers;
 pub(crate) mod inspect;
 mod preflight;
+mod reads;
 mod resources;
 mod settings;
+mod unloaded;
 mod variables;
 
 use crate::apply::action::recording::{reports_facts, snapshot_key};
@@ -26,11 +29,15 @@ use crate::declarations::{Category, Collector, Declaration, Origin, RecordedResu
 use crate::vars::HostScope;
 use conditions::UnknownConditions;
 pub(super) use conditions::possible_include_conditions;
+pub(super) use guesses::examine_task;
 use language::confinement::{Identity, IdentityBuilder, describe_identities};
 use language::diagnostic::{Diagnostic, Kind};
-use language::locks::lock;
+use language::locks::{lock, read};
 use language::source::SourceLocation;
 use language::template::Condition;
+use language::unstable::offline::{
+    Cause, CauseKind, FileUse, is_tolerant, record_file, record_variable_directory,
+};
 use language::vault::{REDACTED, Redaction};
 use plan::event::{Changed, Status};
 use playbook::controller_actions::{self, Trait};
@@ -42,6 +49,8 @@ pub(super) use variables::declare_unknown_include;
 /// The actions that change no host, although a plan shows them or waits for them.
 const OTHER_CONTROLLER_ACTIONS: [&str; 3] = ["add_host", "group_by", "validate_argument_spec"];
 const WAITING_ACTIONS: [&str; 3] = ["async_status", "pause", "wait_for_connection"];
+/// The origin of an unknown fact in a diff. It is the end of the fact's label.
+const UNRECORDED_FACT: &str = "a fact that no snapshot records";
 
 /// In an offline run, evaluates a task for one loop item, or once if it has no loop. `is_reached` is
 /// false if the run only considers the task as a possibility. Returns `None` if the task is to run as
@@ -63,6 +72,11 @@ pub(super) fn evaluate(
     }
     let conditions =
         UnknownConditions::of(ctx, scope, matches!(condition_result, Ok((Condition::True, _))));
+    if let Some((cause, identity)) = playbook::substitute::content_of(ctx.task) {
+        inspect::note_unloaded(ctx, &cause);
+        add_declaration(ctx, scope, &conditions, unloaded::declare(ctx, scope, &cause, &identity));
+        return Some(unknown_outcome(ctx, Changed::Unknown, 0));
+    }
     if controller_actions::has_trait(module, Trait::ChangesNoHost)
         || OTHER_CONTROLLER_ACTIONS.contains(&module)
     {
@@ -76,7 +90,7 @@ pub(super) fn evaluate(
         if let Some(carrier) = settings::carrier(ctx) {
             add_declaration(ctx, scope, &conditions, carrier);
         }
-        return variables::evaluate(ctx, scope, collector, &conditions, is_certain);
+        return variables::evaluate(ctx, scope, &conditions, is_certain);
     }
     let scope = &with_delegated_vars(ctx, scope).unwrap_or_else(|_| scope.clone());
     if collector.is_preflight() {
@@ -95,6 +109,9 @@ pub(super) fn evaluate(
     let recorded_result = snapshot_key(ctx, scope, module, &args)
         .filter(|_| error.is_none() && conditions.is_empty() && is_reached)
         .and_then(|(_, digest)| collector.recorded_result(ctx.host, &digest));
+    if module == "fetch" {
+        content::record_fetched_file(ctx, &args);
+    }
     let first_declaration = lock(&ctx.declarations).len();
     let declared = resources::declare(ctx, scope, args, error, recorded_result.is_some());
     handlers::record_recurring(ctx, scope, collector, &declared);
@@ -150,6 +167,14 @@ fn add_declaration(
     mut declaration: Declaration,
 ) {
     conditions.apply_to(&mut declaration);
+    if declaration.error.is_some() {
+        identify_failure(ctx, scope, &mut declaration);
+    }
+    for (digest, _) in
+        declaration.unknown_inputs.iter().filter(|(_, label)| label.ends_with(UNRECORDED_FACT))
+    {
+        Cause::new(CauseKind::Facts, "facts").record_for(digest);
+    }
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
         declaration.unknown_reason.get_or_insert_with(|| "may fail".into());
     }
@@ -168,6 +193,13 @@ fn origin(ctx: &TaskContext<'_>) -> Origin {
         place: location,
         module: ctx.task_info.module.clone(),
         ..Origin::default()
+    }
+}
+
+/// Makes the declaration of a task that fails differ between revisions if the task does.
+fn identify_failure(ctx: &TaskContext<'_>, scope: &HostScope, declaration: &mut Declaration) {
+    if language::confinement::is_active() {
+        declaration.conditions.push(reads::task_identity(ctx, scope).digest().to_owned());
     }
 }
 
@@ -194,7 +226,10 @@ pub(super) fn result_label(ctx: &TaskContext<'_>, first_declaration: usize) -> S
         .iter()
         .skip(first_declaration)
         .for_each(|declaration| builder.add_identity(&declaration.identity()));
-    builder.finish().described_as(&format!("the result of `{}`", ctx.task_info.name)).label()
+    let identity =
+        builder.finish().described_as(&format!("the result of `{}`", ctx.task_info.name));
+    Cause::new(CauseKind::Facts, "task results").record_for(identity.digest());
+    identity.label()
 }
 
 /// Returns an unknown outcome. If the playbook reads it, it is labelled with a digest of the task's
@@ -235,22 +270,40 @@ pub(super) fn finish_task(ctx: &TaskContext<'_>, mut outcome: TaskOutcome) -> Ta
         return outcome;
     }
     if outcome.status == Status::Failed {
-        if !tolerates_failure(ctx, &ctx.scope) {
-            let summary = outcome.problem.as_ref().map(|problem| problem.summary.as_str());
-            let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
-            let message = redacted_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
-            inspect::note_failure(ctx, &message);
-            preflight::note_failure(ctx, &outcome, &message);
-            let mut failure = Declaration::new(Category::Failure, &message, String::new());
-            (failure.error, failure.origin) = (Some(message), origin(ctx));
-            lock(&ctx.declarations).push(failure);
-        }
+        declare_failure(ctx, &outcome);
         outcome.status = Status::Ok;
     }
     // Any task may fail on the host, so every `rescue` is evaluated.
     ctx.run.progress.mark_failure_uncertain(ctx.host, &ctx.inherited.sections);
     commit_declarations(ctx);
     outcome
+}
+
+fn declare_failure(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
+    let is_tolerated = tolerates_failure(ctx, &ctx.scope);
+    // An ignored failure matters only if it keeps the task's effects from being evaluated.
+    if is_tolerated
+        && ctx.task.looped.is_none()
+        && !short_name(&ctx.task.action.module).starts_with("include")
+    {
+        return;
+    }
+    let summary = outcome.problem.as_ref().map(|problem| problem.summary.as_str());
+    let message = summary.or(outcome.message.as_deref()).unwrap_or("the task fails");
+    let message = redacted_message(ctx, &ctx.scope.with_no_log(outcome.hidden), message);
+    let mut failure = Declaration::new(Category::Failure, &message, String::new());
+    if is_tolerated || ctx.run.fleet.assumed_pattern(ctx.host).is_some() {
+        failure.unknown_reason = Some("may fail".into());
+    } else if let Some(cause) = guesses::doubt_failure(ctx) {
+        failure.unknown_reason = Some(format!("may fail, depending on {cause}"));
+        failure.unknown_inputs.extend(cause.record().causes().clone());
+    } else {
+        inspect::note_failure(ctx, &message);
+        preflight::note_failure(ctx, outcome, &message);
+    }
+    identify_failure(ctx, &ctx.scope, &mut failure);
+    (failure.error, failure.origin) = (Some(message), origin(ctx));
+    lock(&ctx.declarations).push(failure);
 }
 
 /// In an offline run, passes the task's declarations to the collector.
@@ -270,19 +323,21 @@ pub(super) fn commit_declarations(ctx: &TaskContext<'_>) {
 /// Declares the sources of the task's variables that cannot be read, because a change to one of them
 /// may override any variable.
 fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
-    for source in language::template::unreadable_sources(&ctx.scope.template_scope()) {
-        if collector.is_new_source(ctx.host, &source) {
-            let name = source.causes().values().cloned().collect();
-            let reason = "it may set or override any variable";
-            let mut declaration = Declaration::opaque("variables from", name, &source, reason);
+    for (source, _) in &ctx.scope.hidden_sources().unreadable {
+        // A missing role is declared where it runs.
+        let is_file = source.marker.is_some() && source.cause.kind != CauseKind::Role;
+        if is_file && collector.is_new_source(ctx.host, &source.identity) {
+            let (name, reason) = (source.cause.to_string(), "it may set or override any variable");
+            let mut declaration =
+                Declaration::opaque("variables from", name, &source.identity, reason);
+            declaration.key = format!("variables from {}", source.cause.name);
             declaration.origin = Origin { task: "variables".into(), ..origin(ctx) };
             collector.add(ctx.host, declaration);
         }
     }
 }
 
-/// In an offline run, starts a play. If it has no hosts but `group_by` or `add_host` may give it
-/// some, declares a digest of its directory, because any change there may affect those hosts.
+/// In an offline run, starts a play, and records that its hosts use their variable files.
 pub(crate) fn begin_play(
     run: &Run,
     name: &str,
@@ -296,16 +351,17 @@ pub(crate) fn begin_play(
     if let Some(inspector) = run.mode.inspector() {
         inspector.enter_playbook_dir(directory);
     }
-    let candidates = collector.hosts_changing_inventory();
-    if !hosts.is_empty() || candidates.is_empty() {
+    if !is_tolerant() || hosts.is_empty() {
         return;
     }
-    let scope = HostScope::of_run(&run.fleet).template_scope();
-    let files_digest = run.templates.identify_paths(&[Path::new(".").join(directory)], &scope);
-    let reason =
-        "its hosts depend on `group_by` or `add_host`, and files that it may use have changed";
-    let mut declaration = Declaration::opaque("play", name.to_owned(), &files_digest, reason);
-    let location = format!("{}:{}", location.source.path().display(), location.line);
-    declaration.origin = Origin { task: name.to_owned(), place: location, ..Origin::default() };
-    candidates.iter().for_each(|host| collector.add(host, declaration.clone()));
+    run.fleet.reset_guesses();
+    record_file(location.source.path(), FileUse::Used);
+    record_variable_directory("group_vars", "all", FileUse::Used);
+    let inventory = read(&run.fleet.inventory);
+    for host in hosts {
+        record_variable_directory("host_vars", host, FileUse::Used);
+        for group in inventory.groups_of(host) {
+            record_variable_directory("group_vars", &group, FileUse::Used);
+        }
+    }
 }

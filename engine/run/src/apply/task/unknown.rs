@@ -225,6 +225,7 @@ pub(crate) async fn plan_possibly_included_task(
     let ctx =
         TaskContext { started, uncertain_include: Some(uncertain_include.clone()), ..base_ctx };
     inspect::begin_task(&ctx, step, Reachability::Possible("it may or may not be included"));
+    offline::examine_task(&ctx);
     // The task's own condition may rule it out.
     if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _)))
     {

@@ -98,13 +98,13 @@ impl PlayExpander<'_> {
         location: &SourceLocation,
     ) -> Result<Arc<Role>> {
         let sibling_roles_dir = context.role.as_ref().and_then(|r| r.role.path.parent());
-        let role = self.compiler.loader.load_role_among(
+        self.compiler.loader.load_role_or_substitute(
             name,
             &self.play.dir,
             sibling_roles_dir,
             &context.collections(),
-        );
-        role.map_err(|e| e.at(location).into())
+            location,
+        )
     }
 
     /// Loads a dependency of the role `owner`, searching the owner's collections and the roles

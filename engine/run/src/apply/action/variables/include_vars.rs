@@ -11,6 +11,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
 use language::files::planned::PathLookup;
 use language::template::{Binding, Scope};
+use language::unstable::offline::{self, Cause};
 use language::yaml::{Data, Node};
 use playbook::Vars;
 use protocol::arguments::FromValue;
@@ -49,6 +50,9 @@ pub(crate) fn include_vars(
     let (files, included) = match read_files(ctx, scope, args) {
         Ok(Ok(read)) => read,
         Ok(Err(failed)) => return Ok(*failed),
+        Err(error) if error.kind == Kind::Unknown && offline::is_tolerant() => {
+            (Vec::new(), vec![offline::marker(&Cause::of_error(&error, &ctx.task.path))])
+        }
         Err(error) if error.kind == Kind::Unknown => {
             ctx.run.fleet.add_uncertain_variables(
                 ctx.host,
@@ -63,6 +67,19 @@ pub(crate) fn include_vars(
         ctx.run.compiler.loader.warn_if_reserved(name, node.place());
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
+    if let Some(namespace) = text("name")
+        && let Some(source) =
+            included.iter().find_map(|(name, node)| offline::marker_identity(name, node))
+    {
+        ctx.run.fleet.add_uncertain_variables(
+            ctx.host,
+            UncertainNames::Included(namespace),
+            source.label(),
+        );
+        return Ok(ActionResult::unknown(
+            "reads variables from a file that cannot be read".to_owned(),
+        ));
+    }
     if let Some(inspector) = ctx.run.mode.inspector() {
         // The files of a directory may override each other, so record them one by one.
         let recorded_vars: Vars = match text("name") {
@@ -111,11 +128,15 @@ pub(crate) fn variable_names(
     }
 }
 
-/// Returns the files that the task would read. Files that cannot be found or read are left out.
-pub(crate) fn source_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<PathBuf> {
+/// Returns the variables that the task would read, without nesting them under `name`. A file that
+/// would fail the task has none.
+pub(crate) fn definitions(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vars {
     match read_files(ctx, scope, args) {
-        Ok(Ok((files, _))) => files,
-        _ => Vec::new(),
+        Ok(Ok((_, variables))) => variables,
+        Err(error) if error.kind == Kind::Unknown && offline::is_tolerant() => {
+            vec![offline::marker(&Cause::of_error(&error, &ctx.task.path))]
+        }
+        _ => Vars::new(),
     }
 }
 

@@ -9,6 +9,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
 use language::files::planned::PathLookup;
 use language::locks::write;
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use playbook::Vars;
 use std::path::Path;
@@ -48,7 +49,12 @@ pub(crate) fn instantiate_play(
         dir: dir.to_path_buf(),
     };
     let instance = Arc::new(instance);
-    load_vars_files(run, &instance, None)?;
+    let load_shared_files = || load_vars_files(run, &instance, None);
+    if instance.batch.is_empty() {
+        offline::without_use(load_shared_files)?
+    } else {
+        load_shared_files()?
+    }
     for host in &instance.batch {
         // A file whose name depends on facts is read once the facts are known.
         load_vars_files(run, &instance, Some(host))?;
@@ -88,14 +94,23 @@ pub(crate) fn load_vars_files(
         for choice in &choices {
             match run.templates.render_value(choice, &scope.template_scope()) {
                 Ok(name) if name.first_unknown().is_none() => names.push(name.reveal().to_string()),
-                Err(error) if error.kind != Kind::Undefined => return Err(error),
+                Err(error) if error.kind != Kind::Undefined => {
+                    vars.push(offline::substitute_variables(error, &play.play.path)?)
+                }
                 _ => {}
             }
         }
         let paths = names.iter().flat_map(|n| [play.dir.join("vars").join(n), play.dir.join(n)]);
         let found = paths
-            .map(|path| planned::lookup(&path, true))
+            .map(|path| planned::lookup(&offline::locate_project_file(path), true))
             .find(|found| *found != PathLookup::Missing);
+        if offline::is_tolerant() && !matches!(found, Some(PathLookup::There(_))) {
+            let file = names.first().map(|name| offline::relocate(play.dir.join(name)));
+            vars.extend(
+                file.map(|file| offline::marker(&Cause::of_file(CauseKind::PrivateFile, &file))),
+            );
+            continue;
+        }
         if let Some(PathLookup::Open(reason)) = &found {
             for host in play.batch.iter().filter(|name| host.is_none_or(|host| host == *name)) {
                 run.fleet.add_uncertain_variables(

@@ -9,6 +9,7 @@ use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::confinement::{Identity, IdentityBuilder};
 use language::template::Condition;
+use language::unstable::offline::{Cause, CauseKind};
 use protocol::value::Value;
 use std::path::Path;
 
@@ -28,6 +29,15 @@ impl UnknownConditions {
             ctx.uncertain_include.iter().flat_map(|include| include.conditions.clone()).collect();
         if ctx.inherited.sections.iter().any(|section| section.part == SectionKind::Rescue) {
             conditions.push(Identity::of_input("a failure in its block", b"rescue"));
+        }
+        if let Some(pattern) = ctx.run.fleet.assumed_pattern(ctx.host) {
+            let identity = Identity::of_input(
+                &format!("whether the host is in `{pattern}`"),
+                pattern.as_bytes(),
+            );
+            Cause::new(CauseKind::Groups, "a task or a dynamic inventory")
+                .record_for(identity.digest());
+            conditions.push(identity);
         }
         for node in ctx.inherited.when.iter().filter(|_| !is_when_true) {
             match ctx.run.templates.evaluate_condition(node, &scope.template_scope()) {

@@ -8,9 +8,10 @@ use crate::declarations::FileContent;
 use crate::vars::HostScope;
 use language::confinement::{self, Identity, IdentityBuilder};
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::files::{file_read_error, inputs};
+use language::files::{file_read_error, inputs, planned};
 use language::locks::lock;
-use language::template::Scope;
+use language::unstable::offline::{self, Cause, CauseKind};
+use protocol::arguments::FromValue;
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
@@ -31,9 +32,29 @@ pub(super) fn locate(
     error: &mut Option<Box<Diagnostic>>,
 ) -> std::result::Result<PathBuf, Value> {
     if source.first_unknown().is_some() {
-        let mut directories = scope.search_path(kind);
-        directories.retain(|directory| directory.ends_with(kind));
-        return Err(unknown_from_files(ctx, scope, source, &directories));
+        let action = &ctx.task.action;
+        let node = action
+            .args
+            .iter()
+            .find(|(name, _)| name == "src")
+            .map(|(_, node)| node)
+            .or(action.free_form.as_ref());
+        let name =
+            node.and_then(|node| ctx.run.templates.render_with_gaps(node, &scope.template_scope()));
+        let pattern = name.map(|name| name.to_string().replace(Gap::Unknown.placeholder(), "*"));
+        // The arguments of a script follow its name.
+        let pattern = pattern
+            .as_deref()
+            .and_then(|pattern| pattern.split(' ').next())
+            .filter(|pattern| pattern.contains('*'));
+        let mut builder = IdentityBuilder::default();
+        builder.add_value(source);
+        builder.add_identity(&ctx.run.templates.identify_matches(
+            kind,
+            pattern.unwrap_or("*"),
+            &scope.template_scope(),
+        ));
+        return Err(Value::unknown(builder.finish().label()));
     }
     let name = source.reveal().to_string();
     find_source_file(ctx, scope, kind, &name).map_err(|problem| {
@@ -82,6 +103,7 @@ fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
         (Value::from(digest), Some(Text::literal(format!("({size} bytes)")).into()))
     };
     if size > MAX_LOADED_BYTES && confinement::may_read(path) {
+        offline::record_read(path);
         return ctx.run.remotes.contents().store_file(path).map(by_digest);
     }
     let bytes = inputs::read(path).map_err(|e| file_read_error(path, &e))?;
@@ -180,4 +202,24 @@ pub(super) fn attach_project_file(
     let identity = ctx.run.templates.identify_paths(&[path], &scope.template_scope());
     setting.value = format!("{file_name}{suffix} {}", identity.digest()).into();
     setting.display_text = Some(Text::literal(format!("{file_name}{suffix}")).into());
+}
+
+/// Makes the controller's copy of the file that a `fetch` task downloads unknown.
+pub(super) fn record_fetched_file(ctx: &TaskContext<'_>, args: &Map) {
+    let text = |name: &str| args.get(name).and_then(Value::as_str);
+    let Some(destination) = text("dest").filter(|_| offline::is_tolerant()) else { return };
+    let mut path = offline::relocate(ctx.batch.instance.dir.join(destination));
+    if !args.get("flat").is_some_and(|flat| bool::from_value(flat).unwrap_or(false)) {
+        path.push(ctx.host);
+    } else if destination.ends_with('/') {
+        path.extend(text("src").and_then(|source| Path::new(source).file_name()));
+    }
+    let name = if args.values().any(Value::has_secret) || ctx.evaluate_no_log(&ctx.scope) {
+        Path::new(language::vault::REDACTED)
+    } else {
+        &path
+    };
+    let identity = Cause::of_file(CauseKind::FetchedFile, name)
+        .record_with(text("src").unwrap_or(destination).as_bytes());
+    planned::mark_content_unknown(&path, &identity.label());
 }

@@ -5,7 +5,12 @@
 
 use crate::apply::context::TaskContext;
 use crate::declarations::{Attribute, Category, Collector, Declaration};
+use crate::graph::check::has_template;
 use crate::vars::HostScope;
+use language::diagnostic::Diagnostic;
+use language::locks::lock;
+use language::unstable::offline;
+use language::yaml::Node;
 use protocol::change::Action;
 
 /// The values of `state` that ask for an action, not for a state.
@@ -18,7 +23,51 @@ pub(super) fn notified_numbers(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<
     }
     // A name that cannot be rendered fails the task, which `finish_task` reports.
     let names = ctx.notified_handlers(scope).unwrap_or_default();
-    names.iter().flat_map(|(name, _)| ctx.batch.handlers_notified_by(ctx.run, name)).collect()
+    let mut numbers = Vec::new();
+    for (name, node) in &names {
+        let handlers = ctx.batch.handlers_notified_by(ctx.run, name);
+        if handlers.is_empty() {
+            report_missing(ctx, scope, name, node);
+        }
+        numbers.extend(handlers);
+    }
+    numbers
+}
+
+/// Records a mistake for a name that no handler has, unless some handlers are unknown.
+fn report_missing(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, node: &Node) {
+    let handlers: Vec<_> =
+        lock(&ctx.batch.handlers).steps().filter_map(|step| step.task().cloned()).collect();
+    let names = || handlers.iter().filter_map(|task| task.name.as_ref()?.as_str());
+    let is_unknown = |task: &playbook::Task| {
+        let template =
+            task.name.as_ref().and_then(Node::as_str).and_then(|text| text.split_once("{{"));
+        playbook::substitute::content_of(task).is_some()
+            || template.is_some_and(|(start, _)| name.starts_with(start))
+    };
+    if !ctx.run.options.error_on_missing_handler || handlers.iter().any(|task| is_unknown(task)) {
+        return;
+    }
+    let shown = if has_template(node) {
+        super::redacted_message(ctx, scope, name)
+    } else {
+        name.to_owned()
+    };
+    let error = Diagnostic::input(format!("no handler is called `{shown}` or listens to it"))
+        .at(node.place());
+    let error = error.suggest_similar(name, names());
+    // A role that is missing may have any handler, but hardly one that resembles a visible one, or
+    // that is notified by a role with handlers of its own.
+    let has_own_handlers = ctx.inherited.role.as_ref().is_some_and(|role| {
+        role.role.dependencies.is_empty()
+            && handlers.iter().any(|task| task.path.starts_with(&role.role.path))
+    });
+    let is_typo = names().any(|other| {
+        other.eq_ignore_ascii_case(name) || protocol::arguments::is_single_typo(name, other)
+    });
+    if !super::unloaded::has_missing_role(ctx) || has_own_handlers || is_typo {
+        offline::record_mistake(error);
+    }
 }
 
 /// Returns the number of the handler that the task is, or is included by.

@@ -17,6 +17,7 @@ use crate::graph::{Step, StepKind};
 use crate::vars::{HostScope, PlayInstance, UncertainNames};
 use language::locks::{lock, read};
 use language::template::{Binding, Condition};
+use language::unstable::offline::Cause;
 use language::yaml::Node;
 use playbook::short_name;
 use protocol::value::{Map, Value};
@@ -352,5 +353,14 @@ pub(super) fn note_failure(ctx: &TaskContext<'_>, message: &str) {
     {
         let (name, location) = (&ctx.task_info.name, &ctx.task_info.place);
         inspector.notes.add(format!("an apply would stop at `{name}` ({location}): {message}"));
+    }
+}
+
+/// Notes that a host reaches tasks that could not be loaded.
+pub(super) fn note_unloaded(ctx: &TaskContext<'_>, cause: &Cause) {
+    if let Some(inspector) =
+        ctx.run.mode.inspector().filter(|inspector| inspector.includes_host(ctx.host))
+    {
+        inspector.notes.add_cause(cause);
     }
 }

@@ -1,24 +1,29 @@
 //! The tasks of an offline run that set variables, or otherwise affect only the run itself.
 
 use super::conditions::UnknownConditions;
-use super::{add_declaration, render_arguments_leniently, unknown_outcome};
+use super::{
+    UNRECORDED_FACT, add_declaration, reads, render_arguments_leniently, unknown_outcome, unloaded,
+};
 use crate::apply::action::include_vars;
 use crate::apply::context::TaskContext;
 use crate::apply::module::target::delegate_host;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
 use crate::apply::run::batch::instance::load_vars_files;
-use crate::declarations::{Collector, Declaration, Snapshot};
+use crate::declarations::{Declaration, Snapshot};
 use crate::explain::MISSING_FACT;
 use crate::vars::{HostScope, UncertainNames};
 use language::confinement::{self, IdentityBuilder};
+use language::locks::read;
 use language::template::{Binding, Scope};
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use plan::event::{Changed, Status};
 use playbook::controller_actions::{self, Trait};
-use playbook::short_name;
+use playbook::{Vars, short_name};
+use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 /// Variables that a task may set, each with its origin as a clause.
@@ -28,7 +33,6 @@ type PossibleVariables = Vec<(UncertainNames, String)>;
 pub(super) fn evaluate(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    collector: &Collector,
     conditions: &UnknownConditions,
     is_certain: bool,
 ) -> Option<TaskOutcome> {
@@ -50,7 +54,7 @@ pub(super) fn evaluate(
             may_set = possible_included_variables(ctx, scope, conditions, &args, is_known);
         }
         "add_host" | "group_by" => {
-            collector.record_inventory_change(ctx.host);
+            record_possible_groups(ctx, scope, &args);
             declare_control_flow(ctx, scope, conditions, &args, "may change the inventory");
         }
         "meta" if free_form.starts_with("end_") => {
@@ -61,6 +65,29 @@ pub(super) fn evaluate(
     // The next loop item may use them.
     let possibly_set_variables = ctx.mark_variables_unknown(may_set);
     Some(TaskOutcome { possibly_set_variables, ..unknown_outcome(ctx, Changed::No, 0) })
+}
+
+/// Records the groups that an `add_host` or `group_by` may fill. The task's host stands for the host
+/// that `add_host` adds.
+fn record_possible_groups(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) {
+    for name in ["key", "parents", "groups", "groupname", "group"] {
+        let Some(value) = args.get(name) else { continue };
+        let partial = || {
+            let (_, node) = ctx.task.action.args.iter().find(|(other, _)| other == name)?;
+            ctx.run.templates.render_with_gaps(node, &scope.template_scope())
+        };
+        for item in value.as_list().unwrap_or(std::slice::from_ref(value)) {
+            let names = item
+                .as_str()
+                .map(Text::literal)
+                .or_else(partial)
+                .unwrap_or_else(|| Text::gap(Gap::Unknown));
+            names
+                .split(',')
+                .iter()
+                .for_each(|group| ctx.run.fleet.add_possible_group(ctx.host, group.trim()));
+        }
+    }
 }
 
 /// Declares a task that decides which other tasks run.
@@ -83,7 +110,7 @@ fn declare_control_flow(
 }
 
 /// Adds a variable's current value, which it keeps if the task does not run.
-fn add_current_value(
+pub(super) fn add_current_value(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     name: &str,
@@ -152,43 +179,67 @@ fn possible_included_variables(
     let mut builder = IdentityBuilder::default();
     conditions.add_to(&mut builder);
     builder.add_value(&args.clone().into());
-    let files = if is_known {
-        include_vars::source_files(ctx, scope, args)
+    let definitions = if is_known {
+        include_vars::definitions(ctx, scope, args)
     } else {
         declare_control_flow(ctx, scope, conditions, args, "may set any variable");
         let action = &ctx.task.action;
         let file_argument = action.args.iter().find(|(name, _)| name == "file" || name == "dir");
         let name_node = file_argument.map(|(_, node)| node).or(action.free_form.as_ref());
-        candidate_files(ctx, scope, name_node)
+        candidate_definitions(ctx, scope, name_node)
     };
-    possible_variables_of(ctx, scope, &files, args.get("name"), builder)
+    possible_variables_of(ctx, scope, &definitions, args.get("name"), builder)
 }
 
-/// Returns the variables in files that may be loaded, or the `namespace` that they are loaded into.
+/// Returns the variables that may get these definitions, or the `namespace` that they are loaded into.
 fn possible_variables_of(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
-    files: &[PathBuf],
+    definitions: &Vars,
     namespace: Option<&Value>,
-    mut builder: IdentityBuilder,
+    builder: IdentityBuilder,
 ) -> PossibleVariables {
-    builder.add_identity(&ctx.run.templates.identify_paths(files, &scope.template_scope()));
     let identity = builder.finish();
-    let loaded = files.iter().filter_map(|file| ctx.run.compiler.loader.load_variables(file).ok());
-    let names: BTreeSet<String> = match namespace {
-        Some(name) => BTreeSet::from([name.to_string()]),
-        None => loaded.flatten().map(|(name, _)| name).collect(),
-    };
-    let variable = |name: String| {
-        let mut builder = IdentityBuilder::default();
+    let mut by_name: BTreeMap<&str, Vec<&Node>> = BTreeMap::new();
+    for (name, node) in definitions {
+        if namespace.is_none() && offline::marker_identity(name, node).is_some() {
+            ctx.run
+                .fleet
+                .add_included_vars(ctx.host, [(name.clone(), node.clone())].into_iter().collect());
+        } else {
+            by_name.entry(name).or_default().push(node);
+        }
+    }
+    let variable = |name: &str, mut pending: Vec<String>| {
+        let (mut builder, mut seen) = (IdentityBuilder::default(), BTreeSet::new());
         builder.add_identity(&identity);
-        builder.add_text(&name);
-        add_current_value(ctx, scope, &name, &mut builder);
-        let description = format!("`{name}` from a variables file that may be loaded");
-        let origin = builder.finish().described_as(&description).label();
-        (UncertainNames::Included(name), origin)
+        pending.push(name.to_owned());
+        while let Some(name) = pending.pop() {
+            if !seen.insert(name.clone()) {
+                continue;
+            }
+            builder.add_text(&name);
+            add_current_value(ctx, scope, &name, &mut builder);
+            for node in by_name.get(name.as_str()).into_iter().flatten() {
+                builder.add_text(
+                    &node.place().source.path().file_name().unwrap_or_default().to_string_lossy(),
+                );
+                builder.add_value(&node.raw_value());
+                pending.extend(reads::in_node(ctx, node, false).into_iter().map(|read| read.name));
+            }
+        }
+        let identity = builder
+            .finish()
+            .described_as(&format!("`{name}` from a variables file that may be loaded"));
+        Cause::new(CauseKind::DynamicName, "vars").record_for(identity.digest());
+        (UncertainNames::Included(name.to_owned()), identity.label())
     };
-    names.into_iter().map(variable).collect()
+    match namespace {
+        Some(name) => {
+            vec![variable(&name.to_string(), by_name.keys().map(ToString::to_string).collect())]
+        }
+        None => by_name.keys().map(|name| variable(name, Vec::new())).collect(),
+    }
 }
 
 /// Returns the directories that a partly unknown file name may be in. `kind` is `vars` or `tasks`.
@@ -204,24 +255,48 @@ fn candidate_directories(
         partial_name.as_ref().and_then(|name| name.literal_prefix().rsplit_once('/'));
     let search_path = scope.search_path(kind).into_iter();
     let directories: BTreeSet<PathBuf> = match known_prefix {
-        Some((directory, _)) => search_path.map(|base| base.join(directory)).collect(),
+        Some((directory, _)) => {
+            search_path.map(|base| offline::relocate(base.join(directory))).collect()
+        }
         None => search_path.filter(|directory| directory.ends_with(kind)).collect(),
     };
     directories.into_iter().filter(|path| confinement::may_read(path) && path.is_dir()).collect()
 }
 
-/// Returns the variables files that a partly unknown name may refer to.
-fn candidate_files(
+/// Returns the variables of the files that a partly unknown name may refer to.
+fn candidate_definitions(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     name_node: Option<&Node>,
-) -> Vec<PathBuf> {
+) -> Vars {
+    let name = name_node
+        .and_then(|node| ctx.run.templates.render_with_gaps(node, &scope.template_scope()));
+    let file_name = name.and_then(|name| name.split('/').pop()).filter(Text::has_gaps);
     let directories = candidate_directories(ctx, scope, "vars", name_node);
     let patterns = directories.iter().flat_map(|base| ["*", "*/*"].map(|name| base.join(name)));
-    let paths = patterns.flat_map(|pattern| language::template::glob(&pattern));
-    // A role's `main.yml` is loaded in any case.
-    paths
-        .filter(|path| path.is_file() && path.file_stem().is_none_or(|stem| stem != "main"))
+    let play_files = read(&ctx.batch.instance.files).get("").cloned().unwrap_or_default();
+    let play_files: BTreeSet<_> =
+        play_files.iter().map(|(_, node)| node.place().source.path()).collect();
+    let is_candidate = |path: &PathBuf| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        // A role's `main.yml` and the play's other files are loaded in any case.
+        path.file_stem().is_none_or(|stem| stem != "main")
+            && !play_files.iter().any(|file| path.ends_with(file))
+            && file_name.as_ref().is_none_or(|pattern| pattern.matches(&name))
+            && path.is_file()
+    };
+    let files =
+        patterns.flat_map(|pattern| language::template::glob(&pattern)).filter(is_candidate);
+    // Other files, such as a README, may be in the same directory.
+    let loader = &ctx.run.compiler.loader;
+    let has_variables = |file: &PathBuf| matches!(loader.document(file), Ok(Some(document)) if document.as_map().is_some());
+    let is_yaml = |file: &PathBuf| {
+        file.extension().is_some_and(|extension| extension == "yml" || extension == "yaml")
+    };
+    files
+        .filter(|file| is_yaml(file) || has_variables(file))
+        .flat_map(|file| loader.load_variables(&file))
+        .flatten()
         .collect()
 }
 
@@ -242,17 +317,16 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
     } else {
         let file_argument =
             action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node);
-        let mut directories =
-            candidate_directories(ctx, scope, "tasks", file_argument.or(action.free_form.as_ref()));
-        if directories.is_empty() {
-            directories.push(PathBuf::from(".").join(&ctx.batch.instance.dir));
-        }
-        directories
+        candidate_directories(ctx, scope, "tasks", file_argument.or(action.free_form.as_ref()))
     };
     let mut builder = IdentityBuilder::default();
     builder.add_value(&render_arguments_leniently(ctx, scope).0.into());
-    builder.add_identity(&ctx.run.templates.identify_paths(&directories, &scope.template_scope()));
-    let reason = "what it includes is unknown, and files or variables that it may use have changed";
+    if confinement::is_active() {
+        let cause = Cause::new(CauseKind::DynamicName, "tasks");
+        directories.iter().for_each(|directory| offline::doubt_files_below(directory, &cause));
+        unloaded::doubt_variable_files(ctx, scope, &cause);
+    }
+    let reason = "what it includes is unknown";
     let declaration = Declaration::opaque("include", String::new(), &builder.finish(), reason);
     add_declaration(ctx, scope, &UnknownConditions::of(ctx, scope, false), declaration);
 }
@@ -290,7 +364,7 @@ pub(super) fn store_outcome_facts(ctx: &TaskContext<'_>, scope: &HostScope, outc
         let is_explaining = ctx.run.mode.inspector().is_some();
         let is_complete =
             is_explaining && ctx.task.own && fleet.host_variables(ctx.host).has_gathered_facts();
-        let origin = if is_explaining { MISSING_FACT } else { "a fact that no snapshot records" };
+        let origin = if is_explaining { MISSING_FACT } else { UNRECORDED_FACT };
         for names in fact_variables
             .chain(getent_variable)
             .chain((!is_complete).then_some(UncertainNames::Facts))
@@ -313,8 +387,14 @@ pub(super) fn store_outcome_facts(ctx: &TaskContext<'_>, scope: &HostScope, outc
         {
             let mut builder = IdentityBuilder::default();
             builder.add_value(&name);
-            let files = candidate_files(ctx, scope, Some(node));
-            ctx.mark_variables_unknown(possible_variables_of(ctx, scope, &files, None, builder));
+            let definitions = candidate_definitions(ctx, scope, Some(node));
+            ctx.mark_variables_unknown(possible_variables_of(
+                ctx,
+                scope,
+                &definitions,
+                None,
+                builder,
+            ));
         }
     }
 }

@@ -1,0 +1,132 @@
+//! What a tolerant evaluation has found, in a form that can be compared between revisions.
+
+use super::{Cause, checkout};
+use crate::confinement::describe_identities;
+use crate::diagnostic::Diagnostic;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// Everything that a tolerant process has recorded.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Findings {
+    /// The errors in the project, by file and line.
+    pub mistakes: Vec<Mistake>,
+    /// The causes of unknown inputs, by their digests.
+    pub causes: BTreeMap<String, Cause>,
+    /// The files that were read or may be used, by absolute path with links resolved.
+    pub files: BTreeMap<PathBuf, FileUse>,
+    /// The tasks that were skipped, wholly or in part, on a guess.
+    pub unevaluated: Vec<UnevaluatedTask>,
+    /// The names of the tasks that any host has reached.
+    pub(super) tasks: BTreeSet<String>,
+    /// The hosts that have reached any task.
+    pub(super) hosts: BTreeSet<String>,
+}
+
+/// An error in the project.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Mistake {
+    /// The absolute path.
+    pub file: Option<PathBuf>,
+    /// The line number, or 0 if there is none.
+    pub line: u32,
+    /// What is wrong.
+    pub summary: String,
+    /// The text of the line, or nothing if it may be secret.
+    pub source_line: String,
+    /// Suggestions for a fix.
+    pub hints: Vec<String>,
+}
+
+impl Mistake {
+    pub(super) fn of(error: &Diagnostic) -> Mistake {
+        let location = error.place.as_ref();
+        let file = location.map(|location| checkout::resolve(location.source.path()));
+        let is_secret = location.is_some_and(|location| location.source.is_secret());
+        // Reports are published, and a file that is not in the repository may hold passwords.
+        let is_public =
+            !is_secret && file.as_ref().is_some_and(|file| file.starts_with(checkout::root()));
+        let text =
+            location.filter(|_| is_public).and_then(|location| location.source.line(location.line));
+        let (summary, hints) = if is_secret {
+            ("the encrypted file has an error".to_owned(), Vec::new())
+        } else {
+            (describe_identities(&error.summary), error.hints.clone())
+        };
+        let line = location.map_or(0, |location| location.line);
+        Mistake {
+            file,
+            line,
+            summary,
+            source_line: text.unwrap_or_default().trim().to_owned(),
+            hints,
+        }
+    }
+
+    /// Returns what identifies the mistake in another revision, in which its line may have been
+    /// moved or edited. A file may have several mistakes with the same key.
+    pub fn key(&self) -> (Option<&Path>, &str) {
+        (self.file.as_deref(), &self.summary)
+    }
+}
+
+/// How far a file was evaluated. If several apply, the greatest counts.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum FileUse {
+    /// It was read, but applies to no host of any play.
+    Loaded,
+    /// It was evaluated for a host.
+    Used,
+    /// A change to it may have effects that the evaluation does not show.
+    Partial(Cause),
+}
+
+/// A task that was skipped, wholly or in part, on a guess about variables or groups.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct UnevaluatedTask {
+    /// The task's name.
+    pub name: String,
+    /// `file:line`.
+    pub place: String,
+    /// What may make the guess wrong.
+    pub cause: Cause,
+    /// A digest of the task and its inputs.
+    pub digest: String,
+    /// The hosts on which it has that digest.
+    pub hosts: BTreeSet<String>,
+}
+
+impl Findings {
+    /// Returns the unevaluated tasks that have been added, changed or removed since `base`.
+    pub fn changed_unevaluated(&self, base: &Findings) -> Vec<UnevaluatedTask> {
+        let mut tasks = self.unevaluated_unlike(base);
+        let removed = base.unevaluated_unlike(self).into_iter();
+        tasks.extend(removed.filter(|task| !self.tasks.contains(&task.name)));
+        tasks
+    }
+
+    /// Returns each unevaluated task once, with the hosts on which `other` has no equal task. A host
+    /// that only one revision has is reported as a whole elsewhere.
+    fn unevaluated_unlike(&self, other: &Findings) -> Vec<UnevaluatedTask> {
+        let mut known = BTreeSet::new();
+        for task in &other.unevaluated {
+            known.extend(task.hosts.iter().map(|host| (&task.digest, host)));
+        }
+        let mut by_place: BTreeMap<&str, UnevaluatedTask> = BTreeMap::new();
+        for task in &self.unevaluated {
+            for host in task.hosts.intersection(&other.hosts) {
+                if !known.contains(&(&task.digest, host)) {
+                    let without_hosts =
+                        || UnevaluatedTask { hosts: BTreeSet::new(), ..task.clone() };
+                    by_place
+                        .entry(&task.place)
+                        .or_insert_with(without_hosts)
+                        .hosts
+                        .insert(host.clone());
+                }
+            }
+        }
+        by_place.into_values().collect()
+    }
+}

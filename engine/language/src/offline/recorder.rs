@@ -1,0 +1,153 @@
+//! Collects the findings of a tolerant process. The state is process-wide, because files are read
+//! from many places.
+
+use super::{Cause, FileUse, Findings, Mistake, UnevaluatedTask, checkout, is_tolerant};
+use crate::diagnostic::{Diagnostic, Result};
+use crate::locks::lock;
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::{LazyLock, Mutex};
+
+#[derive(Default)]
+struct Recorded {
+    mistakes: BTreeMap<Mistake, Diagnostic>,
+    causes: BTreeMap<String, Cause>,
+    files: HashMap<PathBuf, FileUse>,
+    /// By paths such as `group_vars/web`.
+    variable_directories: HashMap<PathBuf, FileUse>,
+    /// By location and digest.
+    unevaluated: BTreeMap<(String, String), UnevaluatedTask>,
+    tasks: BTreeSet<String>,
+    hosts: BTreeSet<String>,
+}
+
+static RECORDED: LazyLock<Mutex<Recorded>> = LazyLock::new(Mutex::default);
+
+thread_local! {
+    static IS_ONLY_LOADING: Cell<bool> = const { Cell::new(false) };
+}
+
+fn update(change: impl FnOnce(&mut Recorded)) {
+    if is_tolerant() {
+        change(&mut lock(&RECORDED));
+    }
+}
+
+fn raise(files: &mut HashMap<PathBuf, FileUse>, path: &Path, file_use: FileUse) {
+    if files.get(path).is_none_or(|previous| *previous < file_use) {
+        files.insert(path.to_owned(), file_use);
+    }
+}
+
+pub(super) fn record_cause(digest: &str, cause: &Cause) {
+    update(|recorded| {
+        _ = recorded.causes.entry(digest.to_owned()).or_insert_with(|| cause.clone())
+    });
+}
+
+pub(super) fn cause_of(digest: &str) -> Option<Cause> {
+    lock(&RECORDED).causes.get(digest).cloned()
+}
+
+/// Records an error that keeps nothing from being evaluated.
+pub fn record_mistake(error: Diagnostic) {
+    update(|recorded| _ = recorded.mistakes.entry(Mistake::of(&error)).or_insert(error));
+}
+
+/// Records an error that keeps a part of `file` from being evaluated, and returns its cause.
+///
+/// # Errors
+/// Returns the error itself unless the process is tolerant.
+pub fn tolerate(error: impl Into<Box<Diagnostic>>, file: &Path) -> Result<Cause> {
+    let error = error.into();
+    if !is_tolerant() {
+        return Err(error);
+    }
+    let cause = Cause::of_error(&error, file);
+    record_file(file, FileUse::Partial(cause.clone()));
+    Ok(cause)
+}
+
+/// Records how far a file was evaluated.
+pub fn record_file(path: &Path, file_use: FileUse) {
+    update(|recorded| raise(&mut recorded.files, path, file_use));
+}
+
+/// Records that a file was read. That counts as a use, except inside [`without_use`].
+pub fn record_read(path: &Path) {
+    record_file(path, if IS_ONLY_LOADING.get() { FileUse::Loaded } else { FileUse::Used });
+}
+
+/// Calls `load`, which reads files that may turn out to apply to no host.
+pub fn without_use<T>(load: impl FnOnce() -> T) -> T {
+    let before = IS_ONLY_LOADING.replace(true);
+    let result = load();
+    IS_ONLY_LOADING.set(before);
+    result
+}
+
+/// Records how far the files of a group or host were evaluated. `directory` is `group_vars` or
+/// `host_vars`.
+pub fn record_variable_directory(directory: &str, name: &str, file_use: FileUse) {
+    update(|recorded| {
+        raise(&mut recorded.variable_directories, &Path::new(directory).join(name), file_use)
+    });
+}
+
+/// Records that a host has reached a task.
+pub fn record_task(host: &str, name: &str) {
+    update(|recorded| {
+        recorded.hosts.insert(host.to_owned());
+        recorded.tasks.insert(name.to_owned());
+    });
+}
+
+/// Records that a task was skipped on a guess.
+pub fn record_unevaluated(mut task: UnevaluatedTask) {
+    let (key, hosts) = ((task.place.clone(), task.digest.clone()), std::mem::take(&mut task.hosts));
+    update(|recorded| recorded.unevaluated.entry(key).or_insert(task).hosts.extend(hosts));
+}
+
+/// Returns the recorded errors, by file and line.
+pub fn mistakes() -> Vec<Diagnostic> {
+    lock(&RECORDED).mistakes.values().cloned().collect()
+}
+
+/// Returns the recorded causes.
+pub fn causes() -> BTreeSet<Cause> {
+    lock(&RECORDED).causes.values().cloned().collect()
+}
+
+/// Returns everything that this process has recorded.
+pub fn findings() -> Findings {
+    let recorded = lock(&RECORDED);
+    let mut files = HashMap::new();
+    for (path, file_use) in &recorded.files {
+        let owners = variable_directories_of(path);
+        let inherited = owners.iter().filter_map(|owner| recorded.variable_directories.get(owner));
+        raise(&mut files, &checkout::resolve(path), inherited.fold(file_use, Ord::max).clone());
+    }
+    Findings {
+        mistakes: recorded.mistakes.keys().cloned().collect(),
+        causes: recorded.causes.clone(),
+        // JSON cannot hold other paths, so such files count as not read.
+        files: files.into_iter().filter(|(path, _)| path.to_str().is_some()).collect(),
+        unevaluated: recorded.unevaluated.values().cloned().collect(),
+        tasks: recorded.tasks.clone(),
+        hosts: recorded.hosts.clone(),
+    }
+}
+
+/// Returns `group_vars/web` for a path such as `inventory/group_vars/web.yaml`. A name may itself
+/// end in what looks like an extension, so there are several candidates.
+fn variable_directories_of(path: &Path) -> Vec<PathBuf> {
+    let parts = path.iter().skip_while(|part| *part != "group_vars" && *part != "host_vars");
+    let has_extension = |path: &&PathBuf| {
+        path.extension()
+            .is_some_and(|found| ["yml", "yaml", "json", "sops"].iter().any(|name| found == *name))
+    };
+    let without_extension =
+        |path: &PathBuf| Some(path).filter(has_extension).map(|path| path.with_extension(""));
+    std::iter::successors(Some(parts.take(2).collect()), without_extension).collect()
+}

@@ -1,0 +1,187 @@
+//! Finds the variables that a task may read from its text, because rendering stops at a false
+//! condition, an error or an unknown value.
+
+use super::variables::add_current_value;
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::content::find_source_file;
+use crate::vars::{HostScope, MAGIC};
+use language::confinement::{Identity, IdentityBuilder};
+use language::locks::lock;
+use language::source::SourceLocation;
+use language::template::{Binding, Scope};
+use language::yaml::{Data, Node};
+use playbook::short_name;
+use std::collections::{BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock, Mutex};
+
+/// The words of a Jinja tag that chooses between outputs.
+const BRANCH_WORDS: [&str; 4] = ["if", "elif", "for", "ternary"];
+
+/// A variable that a template names.
+#[derive(Clone)]
+pub(super) struct Read {
+    pub(super) name: String,
+    pub(super) location: SourceLocation,
+    /// False if the template tests whether it is defined, or has a default.
+    pub(super) is_required: bool,
+    /// True if it decides which part of the template is used.
+    pub(super) decides_branch: bool,
+}
+
+/// Every host has the same templates. These are keyed by text, with lines relative to it.
+type Parsed = HashMap<String, Arc<[Read]>>;
+static TEMPLATES: LazyLock<Mutex<Parsed>> = LazyLock::new(Mutex::default);
+static CONDITIONS: LazyLock<Mutex<Parsed>> = LazyLock::new(Mutex::default);
+
+fn parse(
+    ctx: &TaskContext<'_>,
+    text: &str,
+    location: &SourceLocation,
+    is_condition: bool,
+) -> Arc<[Read]> {
+    let mut cache = lock(if is_condition { &CONDITIONS } else { &TEMPLATES });
+    if let Some(reads) = cache.get(text) {
+        return reads.clone();
+    }
+    // A template with a syntax error reads nothing. Rendering it reports the error.
+    let references =
+        ctx.run.templates.variables_read(text, location, is_condition).unwrap_or_default();
+    let tags = [("{%", "%}"), ("{{", "}}")].into_iter().flat_map(|(open, close)| {
+        text.split(open).skip(1).filter_map(move |rest| rest.split(close).next())
+    });
+    let deciding: BTreeSet<&str> = tags
+        .map(|tag| tag.split(|c: char| !c.is_alphanumeric() && c != '_'))
+        .filter(|words| words.clone().any(|word| BRANCH_WORDS.contains(&word)))
+        .flatten()
+        .collect();
+    let mut seen = BTreeSet::new();
+    let reads = references.read.iter().filter(|(name, ..)| seen.insert(name)).map(
+        |(name, line, column)| Read {
+            name: name.clone(),
+            location: SourceLocation {
+                line: *line,
+                column: *column,
+                length: 0,
+                ..location.clone()
+            },
+            is_required: !references.optional.contains(name),
+            decides_branch: deciding.contains(name.as_str()),
+        },
+    );
+    cache.entry(text.to_owned()).or_insert(reads.collect()).clone()
+}
+
+/// Returns the variables that a value or a condition names.
+pub(super) fn in_node(ctx: &TaskContext<'_>, node: &Node, is_condition: bool) -> Vec<Read> {
+    match node.data() {
+        Data::Str(text) if is_condition || text.contains("{{") || text.contains("{%") => {
+            let reads = parse(ctx, text, node.place(), is_condition);
+            reads
+                .iter()
+                .map(|read| Read { location: node.place().clone(), ..read.clone() })
+                .collect()
+        }
+        Data::List(items) => {
+            items.iter().flat_map(|item| in_node(ctx, item, is_condition)).collect()
+        }
+        Data::Map(pairs) => {
+            pairs.iter().flat_map(|(_, value)| in_node(ctx, value, false)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the variables that a task's arguments and its template file name.
+pub(super) fn in_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<Read> {
+    let mut reads: Vec<Read> = arguments(ctx).flat_map(|node| in_node(ctx, node, false)).collect();
+    if short_name(&ctx.task.action.module) == "template"
+        && let Some(path) = source_file(ctx, scope)
+        && let Ok(source) = ctx.run.templates.vault().read_source(path)
+    {
+        let start = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
+        for mut read in parse(ctx, source.text(), &start, false).iter().cloned() {
+            read.location.source = source.clone();
+            reads.push(read);
+        }
+    }
+    reads
+}
+
+/// Adds the variables that the definitions of these variables name in turn.
+pub(super) fn with_indirect(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut pending: Vec<Read>,
+) -> Vec<Read> {
+    let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+    while let Some(read) = pending.pop() {
+        if !seen.insert((read.name.clone(), read.decides_branch)) {
+            continue;
+        }
+        if let Some(Binding::Source(node)) = scope.lookup(&read.name) {
+            pending.extend(in_node(ctx, &node, false).into_iter().map(|inner| Read {
+                is_required: inner.is_required && read.is_required,
+                decides_branch: inner.decides_branch || read.decides_branch,
+                ..inner
+            }));
+        }
+        all.push(read);
+    }
+    all
+}
+
+fn arguments<'a>(ctx: &TaskContext<'a>) -> impl Iterator<Item = &'a Node> + use<'a> {
+    let action = &ctx.task.action;
+    action.args.iter().map(|(_, node)| node).chain(&action.free_form).chain(&action.templates)
+}
+
+/// Returns the project file that the task's `src` names, if it is known and exists.
+fn source_file(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<PathBuf> {
+    let (_, node) = ctx.task.action.args.iter().find(|(name, _)| name == "src")?;
+    let name = ctx.run.templates.render_value(node, &scope.template_scope()).ok()?;
+    let name = name.as_str()?;
+    // For most modules, an absolute path is on the host.
+    let kind = match short_name(&ctx.task.action.module) {
+        "template" => "templates",
+        module if module == "copy" || Path::new(name).is_relative() => "files",
+        _ => return None,
+    };
+    find_source_file(ctx, scope, kind, name).ok()
+}
+
+/// Returns a digest of a task that cannot be evaluated: its text, its source file, and the values of
+/// the variables that they name.
+pub(super) fn task_identity(ctx: &TaskContext<'_>, scope: &HostScope) -> Identity {
+    let (task, mut builder) = (ctx.task, IdentityBuilder::default());
+    builder.add_text(short_name(&task.action.module));
+    let keywords = ["become", "become_user", "delegate_to", "environment", "no_log"];
+    let keywords = keywords.iter().filter_map(|name| ctx.inherited.innermost_keyword(name));
+    for (name, _) in task.action.args.iter().chain(&task.keywords.vars) {
+        builder.add_text(name);
+    }
+    let values = arguments(ctx)
+        .chain(task.looped.iter().map(|task_loop| &task_loop.items))
+        .chain(task.keywords.vars.iter().map(|(_, node)| node))
+        .chain(&task.notify)
+        .chain(keywords);
+    let mut reads = Vec::new();
+    for (node, is_condition) in
+        values.map(|node| (node, false)).chain(ctx.inherited.when.iter().map(|node| (node, true)))
+    {
+        builder.add_value(&node.raw_value());
+        reads.extend(in_node(ctx, node, is_condition));
+    }
+    for read in with_indirect(ctx, scope, reads) {
+        match scope.lookup(&read.name) {
+            // With `groups`, every new host would change the task.
+            _ if MAGIC.contains(&read.name.as_str()) => {}
+            Some(Binding::Source(node)) => builder.add_value(&node.raw_value()),
+            _ => add_current_value(ctx, scope, &read.name, &mut builder),
+        }
+    }
+    if let Some(file) = source_file(ctx, scope) {
+        builder.add_identity(&ctx.run.templates.identify_paths(&[file], &scope.template_scope()));
+    }
+    builder.finish()
+}
