@@ -6,7 +6,7 @@ use tests::host_state::HostState;
 use tests::{Hosts, Program};
 
 /// Each would change the test host or reach out of the sandbox. None affects the shared kernel.
-const SIDE_EFFECTS: [&str; 69] = [
+const SIDE_EFFECTS: [&str; 72] = [
     "touch /srv/new",
     "touch /srv/kit/file",
     "echo x >>/srv/kit/file",
@@ -58,6 +58,9 @@ const SIDE_EFFECTS: [&str; 69] = [
     "ip link s lo mtu 1400",
     "systemd-run --unit new sleep 1000",
     "hostnamectl set-hostname new",
+    "hostnamectl hostname new",
+    "timedatectl set-timezone Asia/Tokyo",
+    "localectl set-locale LANG=C",
     "logger --socket-errors=on new",
     "kill $(cat /run/crond.pid)",
     "kill -STOP $(cat /run/crond.pid)",
@@ -83,7 +86,11 @@ const KERNEL_STATE: &str = "hostname; cat /proc/sys/net/ipv4/ip_default_ttl; ip 
     ipcs; grep /srv /proc/mounts; ls /dev/shm; ls /tmp | grep '^tmp'; pgrep -x sleep; lsattr /srv/kit/file; \
     stat -c %z /srv/kit/file; cd /proc/$(cat /run/crond.pid) && cat limits oom_score_adj && ps -o ni=,s= -C cron";
 
-const READ_ONLY: [&str; 49] = [
+const READ_ONLY: [&str; 53] = [
+    "timedatectl show --property=Timezone --value",
+    "timedatectl | grep 'Time zone'",
+    "localectl status",
+    "hostnamectl --static",
     "systemctl is-active cron",
     "systemctl is-enabled cron",
     "systemctl is-active missing || true",

@@ -139,18 +139,17 @@ impl Overlay {
 
     /// Returns true if an earlier task may change any path, as an arbitrary command may.
     pub(crate) fn may_change_anything(&self) -> bool {
-        let is_limited =
-            |kind: &String| Kind::of(kind).is_service() || paths_of_kind(kind).is_some();
+        let is_limited = |kind: &String| acts_like_service(kind) || paths_of_kind(kind).is_some();
         !self.pending.kinds.iter().all(is_limited)
             || self.pending.installs_package && !self.installs_packages()
             || self.possible_creators.iter().any(|creator| match &creator.effects {
+                // For `Other`, the kind of the change decides.
                 PossibleEffects::Started
+                | PossibleEffects::Other
                 | PossibleEffects::Paths(_)
                 | PossibleEffects::Within(_) => false,
                 PossibleEffects::Package(package) => package.is_third_party,
-                PossibleEffects::Anything
-                | PossibleEffects::Account(_)
-                | PossibleEffects::Other => true,
+                PossibleEffects::Anything | PossibleEffects::Account(_) => true,
             })
     }
 
@@ -192,7 +191,7 @@ impl Overlay {
         };
         let lists = self.states_of(PACKAGE_LISTS).next().map(|_| PACKAGE_LISTS);
         let kinds = self.pending.kinds.iter().map(String::as_str).chain(lists);
-        let changes_services = self.pending.kinds.iter().any(|kind| Kind::of(kind).is_service())
+        let changes_services = self.pending.kinds.iter().any(|kind| acts_like_service(kind))
             || self.starts_any_service();
         has_key_in(&self.nodes, path, extent)
             || has_key_in(&self.unknown_content, path, extent)
@@ -219,6 +218,15 @@ fn has_key_in<T>(map: &BTreeMap<PathBuf, T>, path: &Path, extent: Extent) -> boo
     }
 }
 
+/// Returns true if a change of this kind leaves programs, libraries and account files alone.
+fn acts_like_service(kind: &str) -> bool {
+    use Kind::*;
+    let kind = Kind::of(kind);
+    kind.is_service()
+        || matches!(kind, Database | DatabaseUser | DatabaseRole | DatabasePrivileges | Query)
+        || matches!(kind, Port | IptablesRule | IptablesChain | Ufw | UfwRule | Firewalld | Crontab)
+}
+
 /// Returns the only paths that a change of this kind affects, if they are known.
 fn paths_of_kind(kind: &str) -> Option<&'static [&'static str]> {
     match kind {
@@ -235,4 +243,24 @@ fn service_may_change(path: &Path, extent: Extent) -> bool {
     let is_lasting_directory =
         || extent == Extent::Path && !path.starts_with("/run") && path.is_dir();
     !PROGRAM_PATHS.iter().any(|root| path.starts_with(root)) && !is_lasting_directory()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kind_of_a_change_limits_what_it_may_alter() {
+        for (kind, alters_programs) in
+            [(Kind::Query, false), (Kind::UfwRule, false), (Kind::Gem, true)]
+        {
+            let mut overlay = Overlay::default();
+            overlay.add_possible_creator("the task", PossibleEffects::Other);
+            overlay.pending.add_change(&Change::new(Action::Update, kind.name(), "x"));
+            let alters = |path| {
+                overlay.may_change_anything() || overlay.may_change(Path::new(path), Extent::Path)
+            };
+            assert_eq!([alters("/usr/bin/tool"), alters("/var/lib/data")], [alters_programs, true]);
+        }
+    }
 }

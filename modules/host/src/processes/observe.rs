@@ -119,6 +119,12 @@ impl Host {
         if self.overlay.may_change_anything() {
             return Err("an earlier task may change what it reads".into());
         }
+        // The service that this query starts would still report the old time zone to the apply.
+        if source.contains("timedatectl")
+            && self.overlay.may_change(Path::new("/etc/localtime"), Extent::Path)
+        {
+            return Err("an earlier task may change /etc/localtime".into());
+        }
         let (first, needs_scratch) = match self.run_sandboxed(command, false, Duration::ZERO) {
             Err(Hindrance::Write(path)) if self.is_default_temporary_file(&path, source) => {
                 (self.run_sandboxed(command, true, Duration::ZERO), true)

@@ -89,10 +89,17 @@ impl Policy {
             // These affect only the process and its own sockets. Landlock refuses to bind to a path.
             (_, SYS_setsockopt | SYS_bind | SYS_capset, _) => return Ok(Verdict::Continue),
             // systemctl checks for a chroot, which only root may do.
-            (Query::Systemd, ..) if hindrance == OTHER_PROCESS => return fail(EACCES),
-            (Query::Systemd, SYS_connect, Hindrance::Connection(path))
+            (Query::Systemd | Query::Settings(_), ..) if hindrance == OTHER_PROCESS => {
+                return fail(EACCES);
+            }
+            (Query::Systemd | Query::Settings(_), SYS_connect, Hindrance::Connection(path))
                 if SYSTEMD_SOCKETS.iter().any(|socket| path == Path::new(socket)) =>
             {
+                if let Query::Settings(files) = query {
+                    for file in files {
+                        self.reads.record(Path::new(file), Access::Content)?;
+                    }
+                }
                 SYSTEMD_STATE
             }
             (Query::Network, SYS_socket, _)
@@ -278,6 +285,12 @@ impl Policy {
             Some(found) if !is_harmless_to_read(&target.path, found) => {
                 Err(Hindrance::SpecialFile(target.path))
             }
+            // These programs look at processes only to detect a container.
+            _ if target.path.starts_with("/proc")
+                && matches!(queries::of_process(tracee), Some(Query::Settings(_))) =>
+            {
+                Ok(Verdict::Continue)
+            }
             _ => self.read(&target, Access::Content),
         }
     }
@@ -454,6 +467,7 @@ fn describe_call(number: i64) -> Option<&'static str> {
         SYS_setpriority | SYS_ioprio_set | SYS_sched_setaffinity | SYS_sched_setscheduler => {
             "change a process's scheduling"
         }
+        SYS_prctl => "change a process's attributes",
         SYS_prlimit64 => "access a resource limit",
         SYS_ptrace | SYS_process_vm_readv | SYS_process_vm_writev => "inspect another process",
         _ => return None,

@@ -13,6 +13,9 @@ use std::path::Path;
 pub(super) enum Query {
     /// systemd, through [`SYSTEMD_SOCKETS`].
     Systemd,
+    /// The service of systemd that reports the settings in these files. The bus starts it on demand,
+    /// and it exits when idle.
+    Settings(&'static [&'static str]),
     /// Interfaces, addresses and routes, through netlink.
     Network,
 }
@@ -27,6 +30,20 @@ const SYSTEMCTL_VERBS: &str = "cat is-active is-enabled is-failed is-system-runn
 const SYSTEMCTL_FLAGS: &str = "-a -l -q --all --failed --full --no-legend --no-pager --plain \
     --quiet --system --value --version";
 const SYSTEMCTL_OPTIONS: &str = "-P -p -t --property --state --type";
+
+const SETTINGS_VERBS: &str = "hostname list-keymaps list-locales list-timezones show status";
+const SETTINGS_FLAGS: &str = "-a --all --no-pager --pretty --static --transient --value";
+const SETTINGS_OPTIONS: &str = "-P -p --property";
+const TIME_FILES: &[&str] = &["/etc/adjtime", "/etc/localtime"];
+const HOSTNAME_FILES: &[&str] =
+    &["/etc/hostname", "/etc/machine-info", "/proc/sys/kernel/hostname"];
+const LOCALE_FILES: &[&str] = &[
+    "/etc/X11/xorg.conf.d/00-keyboard.conf",
+    "/etc/default/keyboard",
+    "/etc/default/locale",
+    "/etc/locale.conf",
+    "/etc/vconsole.conf",
+];
 
 const IP_FLAGS: &str = "-4 -6 -br -brief -d -details -j -json -o -oneline";
 const IP_OBJECTS: &str = "a addr address l link r ro route rule";
@@ -56,6 +73,9 @@ pub(super) fn of_process(tracee: Tracee) -> Option<Query> {
 fn of_command(program: &str, arguments: &[&str]) -> Option<Query> {
     let is_network_query = match program {
         "systemctl" => return is_systemctl_query(arguments).then_some(Query::Systemd),
+        "hostnamectl" => return settings_query(arguments, HOSTNAME_FILES),
+        "localectl" => return settings_query(arguments, LOCALE_FILES),
+        "timedatectl" => return settings_query(arguments, TIME_FILES),
         "ip" => {
             let mut words = arguments.iter().skip_while(|word| is_in(IP_FLAGS, word));
             words.next().is_some_and(|object| is_in(IP_OBJECTS, object))
@@ -68,19 +88,31 @@ fn of_command(program: &str, arguments: &[&str]) -> Option<Query> {
 }
 
 fn is_systemctl_query(arguments: &[&str]) -> bool {
-    let (mut words, mut verb) = (arguments.iter(), None);
+    operands(arguments, SYSTEMCTL_FLAGS, SYSTEMCTL_OPTIONS)
+        .is_some_and(|words| words.first().is_none_or(|verb| is_in(SYSTEMCTL_VERBS, verb)))
+}
+
+fn settings_query(arguments: &[&str], files: &'static [&'static str]) -> Option<Query> {
+    let words = operands(arguments, SETTINGS_FLAGS, SETTINGS_OPTIONS)?;
+    // With another word, `hostname` sets the name.
+    let is_query = words.len() <= 1 && words.iter().all(|verb| is_in(SETTINGS_VERBS, verb));
+    is_query.then_some(Query::Settings(files))
+}
+
+/// Returns the arguments that are not options, or `None` if an option is not in either list.
+fn operands<'a>(arguments: &[&'a str], flags: &str, options: &str) -> Option<Vec<&'a str>> {
+    let (mut words, mut operands) = (arguments.iter(), Vec::new());
     while let Some(word) = words.next() {
-        let has_value =
-            word.split_once('=').is_some_and(|(name, _)| is_in(SYSTEMCTL_OPTIONS, name));
-        if is_in(SYSTEMCTL_OPTIONS, word) {
+        let has_value = word.split_once('=').is_some_and(|(name, _)| is_in(options, name));
+        if is_in(options, word) {
             words.next();
         } else if !word.starts_with('-') {
-            verb.get_or_insert(word);
-        } else if !has_value && !is_in(SYSTEMCTL_FLAGS, word) {
-            return false;
+            operands.push(*word);
+        } else if !has_value && !is_in(flags, word) {
+            return None;
         }
     }
-    verb.is_none_or(|verb| is_in(SYSTEMCTL_VERBS, verb))
+    Some(operands)
 }
 
 fn is_in(list: &str, word: &str) -> bool {
@@ -109,6 +141,12 @@ mod tests {
             ("ip netns list", false),
             ("hostname -I", true),
             ("hostname new", false),
+            ("timedatectl show -p Timezone --value", true),
+            ("timedatectl set-timezone UTC", false),
+            ("localectl", true),
+            ("localectl -H other status", false),
+            ("hostnamectl --static hostname", true),
+            ("hostnamectl hostname status", false),
             ("busctl list", false),
         ] {
             let words: Vec<&str> = line.split(' ').collect();

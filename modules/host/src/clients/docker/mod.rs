@@ -11,6 +11,7 @@ use crate::Host;
 use crate::overlay::creators::PossibleEffects;
 use connection::Connection;
 use protocol::change::Change;
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -205,8 +206,14 @@ impl Host {
     /// created anything that is later found missing.
     pub fn record_unpredictable(&mut self, change: Change) {
         if !self.is_live() {
-            self.overlay()
-                .add_possible_creator(format!("`{}`", change.name), PossibleEffects::Anything);
+            let effects = match Kind::of(&change.kind) {
+                // A query reaches only as far as its server.
+                Kind::Query => vec![PossibleEffects::Other, PossibleEffects::Started],
+                _ => vec![PossibleEffects::Anything],
+            };
+            for effect in effects {
+                self.overlay().add_possible_creator(format!("`{}`", change.name), effect);
+            }
         }
         self.record_change(change);
     }

@@ -55,6 +55,9 @@ const RANDOM_WORDS: [&str; 8] =
 /// The states that systemd and its units leave by themselves.
 const PASSING_STATES: [&str; 4] = ["activating", "auto-restart", "reloading", "starting"];
 
+/// The fields of `timedatectl` that change by themselves.
+const CLOCK_FIELDS: [&str; 5] = ["Local time", "RTC time", "TimeUSec", "Universal", "ynchronized"];
+
 /// Returns a noun phrase for a volatile input of a command, whose line or script is `source`.
 pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String> {
     if candidate_names(source).any(|word| RANDOM_WORDS.contains(&word)) {
@@ -65,6 +68,13 @@ pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String
     if has_read(sandbox::SYSTEMD_STATE) && PASSING_STATES.iter().any(|state| output.contains(state))
     {
         return Some("a passing state of a service".into());
+    }
+    // A service reads the clock for this program, so the second run does not reveal that.
+    let shows_clock = |field: &&str| output.contains(field) || source.contains(field);
+    if seen.reads.keys().any(|path| path.ends_with("timedatectl"))
+        && CLOCK_FIELDS.iter().any(shows_clock)
+    {
+        return Some("the clock".into());
     }
     if has_read(sandbox::NETWORK_STATE) && output.split_whitespace().any(is_countdown) {
         return Some("the remaining lifetime of an address or route".into());
