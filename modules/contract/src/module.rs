@@ -65,10 +65,18 @@ impl Module {
                 match host.reason_failure_is_uncertain(&attempt) {
                     Some(why) => Err(ModuleError::Unknown(why)),
                     None if host.is_failure_a_guess(&attempt) => {
-                        Err(ModuleError::Unknown(format!(
+                        let why = format!(
                             "fails unless an earlier package or command prevents that: {}",
                             failure.message
-                        )))
+                        );
+                        let assumed_outcome = self.foresight.assumption().and_then(|assumption| {
+                            host.with_paths_from_packages(assumption, &attempt)
+                        });
+                        let Some(outcome) = assumed_outcome else {
+                            return Err(ModuleError::Unknown(why));
+                        };
+                        host.warn(why);
+                        Ok(outcome)
                     }
                     None => Err(ModuleError::Failed(failure)),
                 }

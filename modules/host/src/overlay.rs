@@ -7,7 +7,6 @@ mod package_archive;
 pub(crate) mod package_contents;
 mod package_lists;
 mod package_names;
-mod package_scripts;
 pub(crate) mod path_serialization;
 mod plausibility;
 mod searches;
@@ -420,6 +419,9 @@ impl Overlay {
         match node.kind {
             NodeKind::Kept => {}
             NodeKind::Directory => {
+                if self.may_be_package_directory(&path) {
+                    self.presumed_empty.insert(path.clone());
+                }
                 self.emptied_paths.insert(path.clone(), self.possible_creators.len());
             }
             NodeKind::File(_) | NodeKind::Sent { .. } | NodeKind::Link(_) => {

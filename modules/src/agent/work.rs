@@ -387,6 +387,9 @@ fn execute_request(
         observes && matches!(mode, Mode::Plan { .. }) && unknown_source.is_none(),
         is_declared_read_only,
     );
+    if matches!(mode, Mode::Plan { .. }) && targets.is_none() {
+        host.expect_planned_programs();
+    }
     host.declarer = task_id;
     host.reviewed = reviewed_packages;
     host.beginning = if live { records.start_entry.take() } else { None };

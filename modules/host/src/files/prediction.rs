@@ -4,4 +4,5 @@ pub(super) mod assumptions;
 pub(super) mod directory_cache;
 mod packaged_files;
 pub(super) mod permissions;
+mod rewritten_files;
 pub(super) mod uncertain_files;

@@ -10,6 +10,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+/// Stands in messages for a package that the plan cannot name.
+pub(crate) const ANY_PACKAGE: &str = "an earlier package";
+
 /// A planned action that may create more than the plan shows.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct PossibleCreator {
@@ -63,6 +66,9 @@ pub struct Package {
     /// Set if the plan may read the package's archive.
     #[serde(default)]
     pub(super) observed: Option<ObservedPackage>,
+    /// True while a task is planned that would otherwise fail.
+    #[serde(skip)]
+    pub(super) may_have_any_path: bool,
 }
 
 impl Package {
@@ -77,6 +83,7 @@ impl Package {
             paths_on_other_hosts: BTreeSet::new(),
             files: OnceLock::new(),
             observed: None,
+            may_have_any_path: false,
         }
     }
 
@@ -104,10 +111,7 @@ impl Package {
     /// create it.
     pub(crate) fn creation_likelihood(&self, query: &CreatorQuery<'_>) -> Option<MatchStrength> {
         // Match by name first: maintainer scripts may create files that the package does not list.
-        let name_match = query
-            .providing_package()
-            .match_strength(&self.name)
-            .filter(|_| !self.name.is_code_only || !query.is_config_or_data());
+        let name_match = query.providing_package().match_strength(&self.name);
         if let Some(likelihood) = self.observed_likelihood(query.object, name_match) {
             return likelihood;
         }
@@ -122,7 +126,8 @@ impl Package {
         if may_contain && is_listed() {
             return Some(MatchStrength::Listed);
         }
-        (self.is_third_party && self.files().is_empty()).then_some(MatchStrength::SimilarName)
+        (may_contain && self.may_have_any_path || self.is_third_party && self.files().is_empty())
+            .then_some(MatchStrength::Possible)
     }
 }
 
@@ -159,15 +164,6 @@ impl<'a> CreatorQuery<'a> {
     /// Returns which packages may create the object, computed once.
     fn providing_package(&self) -> &ProvidingPackage {
         self.providing_package_cache.get_or_init(|| ProvidingPackage::of(self.object))
-    }
-
-    /// Returns true if the object is a configuration or data path, which only a package of a
-    /// similar name would create.
-    fn is_config_or_data(&self) -> bool {
-        matches!(
-            (self.object, self.providing_package()),
-            (HostObject::Path(_), ProvidingPackage::Named(_))
-        )
     }
 }
 
@@ -206,16 +202,18 @@ impl PossibleEffects {
     }
 }
 
-/// Returns a noun phrase for the package that most likely provides the queried object. It names no
-/// package if there are several and the evidence is weak.
+/// Returns a noun phrase for the package that most likely provides the queried object. Without
+/// evidence, it names only a single third-party package.
 pub(crate) fn likeliest_package<'m>(
     creators: &'m [PossibleCreator],
     query: &CreatorQuery<'_>,
 ) -> Option<&'m str> {
     let (mut best, mut package_count): (Option<(MatchStrength, &str)>, usize) = (None, 0);
+    let mut is_third_party = false;
     for creator in creators {
         let PossibleEffects::Package(package) = &creator.effects else { continue };
         package_count += 1;
+        is_third_party = package.is_third_party;
         if let Some(match_strength) = package.creation_likelihood(query)
             && best.is_none_or(|(best_strength, _)| match_strength > best_strength)
         {
@@ -223,7 +221,7 @@ pub(crate) fn likeliest_package<'m>(
         }
     }
     best.map(|(strength, description)| match strength {
-        MatchStrength::SimilarName if package_count > 1 => "an earlier package",
+        MatchStrength::Possible if package_count > 1 || !is_third_party => ANY_PACKAGE,
         _ => description,
     })
 }

@@ -168,7 +168,10 @@ impl Package {
         let HostObject::Path(path) = object else { return None };
         let contents = self.observed.as_ref()?.contents()?;
         let listed = contents.lists(path).then_some(MatchStrength::Listed);
-        Some(listed.or(name_match.filter(|_| contents.has_scripts)))
+        let is_in_own_directory =
+            path.parent().is_some_and(|at| contents.lists(at) && !at.exists());
+        let scripted = name_match.max(is_in_own_directory.then_some(MatchStrength::Named));
+        Some(listed.or(scripted.filter(|_| contents.has_scripts)))
     }
 }
 
@@ -231,6 +234,22 @@ impl Overlay {
                 .iter()
                 .skip(first_index.copied().unwrap_or_default())
                 .any(is_unread)
+    }
+
+    /// Returns true if a package that was not read may install and fill a directory that the host lacks.
+    pub(crate) fn may_be_package_directory(&self, path: &Path) -> bool {
+        ["/etc", "/var"].iter().any(|root| path.starts_with(root))
+            && self.is_absence_a_guess(path)
+            && !path.exists()
+    }
+
+    /// Sets whether any path in a system directory is expected from the packages that were not read.
+    pub(crate) fn expect_any_path_from_packages(&mut self, is_expected: bool) {
+        for creator in &mut self.possible_creators {
+            if let PossibleEffects::Package(package) = &mut creator.effects {
+                package.may_have_any_path = is_expected;
+            }
+        }
     }
 
     /// Returns true if a missing path was expected from packages, but none of their archives has it.

@@ -234,7 +234,6 @@ impl Packages<'_> {
                 package = package.observed_as(&step.name);
             }
             let description = format!("the package {}", step.name);
-            self.host.overlay().mark_rewritten_files_unknown(name, &description);
             self.host
                 .overlay()
                 .add_possible_creator(description, PossibleEffects::Package(package));

@@ -78,6 +78,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
         return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
+    if args.state == Some(State::Absent) {
+        host.files().expect_in_package_directory(&args.path)?;
+    }
     // A plan that cannot tell whether an earlier task creates the path assumes that it exists, if
     // this task would remove it or only set its attributes.
     let may_remove = args.state == Some(State::Absent)

@@ -71,6 +71,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Some(_) => {}
     }
+    // The allowance covers what `fetch` writes, whatever the content.
+    if args.most.is_none() {
+        host.files().require_lasting_content(&args.src)?;
+    }
     let is_secret = host.holds_secret(&args.src);
     let content_value = |content: String| {
         if is_secret { Value::from(content).into_secret() } else { Value::from(content) }

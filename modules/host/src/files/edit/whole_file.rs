@@ -139,7 +139,11 @@ impl Host {
         Ok(match content {
             Content::Bytes(bytes) => self.files().read_large(path)?.as_ref() != Some(bytes),
             Content::Blob(hash) => {
-                self.files().digest(path, digest::CONTENT_ALGORITHM)?.as_ref() != Some(hash)
+                match self.files().digest(path, digest::CONTENT_ALGORITHM) {
+                    // A plan can show the new content without knowing the old.
+                    Err(ModuleError::Unknown(_)) if self.allows_assumptions() => true,
+                    digest => digest?.as_ref() != Some(hash),
+                }
             }
         })
     }

@@ -4,6 +4,8 @@
 use crate::Host;
 use crate::files::{Files, Stat, system};
 use crate::overlay::OverlayEntry;
+use crate::overlay::assumptions::Assumption;
+use crate::overlay::creators::ANY_PACKAGE;
 use crate::overlay::package_contents::{PackagedKind, is_packaged_location};
 use protocol::change::{Action, Change, PartialContent};
 use protocol::outcome::ModuleError;
@@ -44,9 +46,29 @@ impl Files<'_> {
         let resolved = self.resolve(path, false)?;
         if self.host.overlay.is_absence_a_guess(&resolved) {
             return Err(ModuleError::Unknown(format!(
-                "{} may be created by an earlier package",
+                "{} may be created by {ANY_PACKAGE}",
                 resolved.display()
             )));
+        }
+        Ok(())
+    }
+
+    /// In a plan, expects a missing path to exist if a package that was not read may install its
+    /// directory. Call it before removing the path, because an apply refuses an unlisted removal.
+    ///
+    /// # Errors
+    /// Fails on an I/O error.
+    #[doc(hidden)]
+    pub fn expect_in_package_directory(&mut self, path: &Path) -> Result<(), ModuleError> {
+        if !self.host.overlay.installs_packages() || !self.remains_missing(path)? {
+            return Ok(());
+        }
+        let resolved = self.resolve(path, false)?;
+        let overlay = &mut self.host.overlay;
+        if overlay.is_absence_a_guess(&resolved)
+            && resolved.parent().is_some_and(|parent| overlay.may_be_package_directory(parent))
+        {
+            overlay.unknown_content.insert(resolved, ANY_PACKAGE.to_owned());
         }
         Ok(())
     }
@@ -123,6 +145,23 @@ impl Files<'_> {
 }
 
 impl Host {
+    /// Retries a failed `work` in a plan, assuming that the packages which were not read install the
+    /// paths that it needs. Returns `None` if it still fails.
+    #[doc(hidden)]
+    pub fn with_paths_from_packages<T>(
+        &mut self,
+        assumption: Assumption,
+        work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
+    ) -> Option<T> {
+        if !self.overlay.installs_packages() {
+            return None;
+        }
+        self.overlay.expect_any_path_from_packages(true);
+        let result = self.with_assumption(assumption, work);
+        self.overlay.expect_any_path_from_packages(false);
+        result.ok()
+    }
+
     /// Warns if `work`, whose result was unknown, fails without a path that none of the planned
     /// packages contains. The overlay is restored afterwards.
     #[doc(hidden)]
