@@ -3,15 +3,17 @@
 //! A plan stores a fingerprint of what it knew of a call, and the position of each unknown value.
 //! The apply may fill those gaps, and nothing else.
 
+mod doubts;
 mod index;
 mod log;
 mod outline;
 
 use crate::event::TaskInfo;
 use crate::fingerprint::Fingerprinter;
+pub use doubts::{Doubt, Doubts};
 pub use index::{CallIndex, TaskCalls};
 pub use log::CallLog;
-use outline::Outline;
+pub(crate) use outline::Outline;
 use protocol::model::planned::Fingerprint;
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
@@ -19,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use std::ops::Not;
 
 const ARGUMENTS: &str = "arguments";
+const BECOME_USER: &str = "become_user";
 const CONTENT: &str = "content";
 const ENVIRONMENT: &str = "environment";
 
@@ -30,6 +33,8 @@ pub struct Call {
     texts: Vec<(String, Text)>,
     /// The same for content, of which only an [`Outline`] is stored.
     partial_contents: Vec<(GapPath, Text)>,
+    /// True if not even an outline may be stored, because short parts can be guessed from it.
+    is_content_private: bool,
     /// The text that the digests of the content stand for, if it comes from a template.
     rendered_template: Option<Value>,
     is_secret: bool,
@@ -52,8 +57,26 @@ impl Call {
             parts,
             texts: Vec::new(),
             partial_contents: Vec::new(),
+            is_content_private: false,
             rendered_template: None,
         }
+    }
+
+    /// Sets the user that the task becomes.
+    pub fn set_become_user(&mut self, user: Value) {
+        self.is_secret |= user.has_secret();
+        self.parts.insert(BECOME_USER.into(), user);
+    }
+
+    /// Returns a call with only the module, the machine and the user of this one.
+    pub fn target(&self) -> Call {
+        let part = |name: &str| self.parts.get(name).cloned();
+        let module = part("module").unwrap_or_default().to_string();
+        let mut target = Call::new(&module, part("delegate").unwrap_or_default(), Value::Null);
+        if let Some(user) = part(BECOME_USER) {
+            target.set_become_user(user);
+        }
+        target
     }
 
     /// Sets the digests of the content that the controller sends with the call.
@@ -68,12 +91,14 @@ impl Call {
     }
 
     /// Sets the known text of an argument that is written to a file.
-    pub fn set_partial_argument(&mut self, argument: &str, text: Text) {
+    pub fn set_partial_argument(&mut self, argument: &str, text: Text, is_public: bool) {
+        self.is_content_private |= !is_public;
         self.partial_contents.push((vec![ARGUMENTS.into(), argument.into()], text));
     }
 
     /// Sets the known text of a template.
-    pub fn set_partial_template(&mut self, text: Text) {
+    pub fn set_partial_template(&mut self, text: Text, is_public: bool) {
+        self.is_content_private |= !is_public;
         self.partial_contents.push((vec![CONTENT.into()], text));
     }
 
@@ -160,8 +185,11 @@ impl Call {
             let portable = |literal: &String| fingerprinter.portable_text(literal).into_owned();
             let around_anywhere: Vec<String> = around.iter().map(portable).collect();
             let around_anywhere = Some(around_anywhere).filter(|portable| *portable != around);
-            let outline = self.partial_content(&at).map(|text| Outline::of(text, fingerprinter));
-            CallGap { at, around, around_anywhere, outline }
+            let mut outline =
+                self.partial_content(&at).map(|text| Outline::of(text, fingerprinter));
+            let private = outline.take_if(|_| self.is_content_private);
+            let private_outline = private.map(|outline| outline.keep_private(fingerprinter));
+            CallGap { at, around, around_anywhere, outline, private_outline }
         };
         ReviewedCall {
             path: caller.path.to_owned(),
@@ -241,10 +269,13 @@ fn take(value: &mut Value, path: &[String]) -> Option<Value> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Grant {
+    /// Nothing. The call is a [`Call::target`]: the task may act on no other machine, and as no other
+    /// user.
+    Target,
     /// Make the changes that the plan lists.
     ListedChanges,
     /// Like `DeclaredState`, for a task that the plan skipped because of an earlier task's result.
-    /// Like a handler, it may run a program only after an unlisted change.
+    /// It may run a program that the plan lists as skipped.
     IfReached,
     /// Also bring its resources to the declared state, because an earlier step may have changed
     /// them. This destroys nothing that the plan does not list.
@@ -296,21 +327,29 @@ struct CallGap {
     /// The known parts of content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     outline: Option<Outline>,
+    /// For private content: the fingerprint of its outline, as of a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    private_outline: Option<String>,
 }
 
 impl CallGap {
-    /// Returns true unless `call` writes content that lacks the known parts.
+    /// Returns false if `call` writes content that lacks the known parts, and `None` if those parts
+    /// are private and this process has not planned them again.
     fn accepts_content(
         &self,
         call: &Call,
         filling: Option<&Value>,
         fingerprinter: &Fingerprinter,
-    ) -> bool {
+    ) -> Option<bool> {
+        let private = match &self.private_outline {
+            Some(fingerprint) => Some(Outline::find_private(fingerprint, fingerprinter)?),
+            None => None,
+        };
         let content = if self.at == [CONTENT] { call.rendered_template.as_ref() } else { filling };
-        self.outline.as_ref().is_none_or(|outline| {
+        Some(self.outline.as_ref().or(private.as_ref()).is_none_or(|outline| {
             let text = content.map(|text| text.reveal().to_string()).unwrap_or_default();
             outline.matches(&text, fingerprinter)
-        })
+        }))
     }
 
     fn accepts(&self, filling: Option<&Value>, fingerprinter: &Fingerprinter) -> bool {

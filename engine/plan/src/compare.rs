@@ -36,8 +36,8 @@ pub struct Deviation {
 /// Identifies a task across runs of the same input.
 #[derive(Debug, PartialEq, Eq, Hash)]
 enum TaskKey<'p> {
-    /// The task's path.
-    Path(&'p str),
+    /// The task's path, which a handler on the same line of its file shares.
+    Path { path: &'p str, is_handler: bool },
     /// For plans without paths: the play name and the task's source location.
     Location(&'p str, &'p str),
 }
@@ -63,7 +63,7 @@ fn rows_by_task<'p>(
                 task.hosts.get(host).filter(|row| row.is_reportable() || row.is_tolerated_failure())
             {
                 let key = if by_path {
-                    TaskKey::Path(&task.path)
+                    TaskKey::Path { path: &task.path, is_handler: task.handler }
                 } else {
                     TaskKey::Location(&play.name, &task.place)
                 };

@@ -390,6 +390,9 @@ pub enum Notice {
         change: Change,
         unknown: bool,
     },
+    /// In a plan: a program is skipped because of a result that an earlier step may change.
+    #[doc(hidden)]
+    SkippedProgram { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
 }
 
 /// Receives the events of a run, from all threads.

@@ -4,6 +4,7 @@
 //! the key and could guess simple values, so secrets are hashed with a slow function, like
 //! passwords.
 
+use crate::calls::Outline;
 pub use crate::event::Fingerprint;
 use host::review::{FINGERPRINT_BYTES, fingerprint};
 use language::files::checkout;
@@ -43,6 +44,8 @@ pub struct Fingerprinter {
     /// Cached fingerprints of secrets. They are deliberately slow to compute, and many hosts share
     /// the same secrets.
     secret_cache: Mutex<HashMap<Vec<u8>, Arc<OnceLock<String>>>>,
+    /// The outlines of private content, by the fingerprints that stand for them in a plan.
+    pub(crate) private_outlines: Mutex<HashMap<String, Outline>>,
 }
 
 impl Fingerprinter {
@@ -53,6 +56,7 @@ impl Fingerprinter {
             root: None,
             is_stored: true,
             secret_cache: Mutex::default(),
+            private_outlines: Mutex::default(),
         }
     }
 

@@ -4,7 +4,7 @@ use super::annotations::Annotations;
 use super::conflicts::FileEdits;
 use super::loop_rows::{self, Item};
 use super::unified_diff::{CONTEXT_LINES, unified_shown_as};
-use super::unreported::{Unreported, UnreportedLog};
+use super::unreported::{Unreported, UnreportedAction, UnreportedLog};
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
 use crate::event::{Event, Notice, Observer, TaskInfo, TaskResult};
 use indexmap::IndexMap;
@@ -128,10 +128,17 @@ impl Observer for Recorder {
     fn notice(&self, notice: &Notice) {
         match notice {
             Notice::Unreported { task, host, change, unknown } => {
-                lock(&self.0).unreported.add(task, host, None, change, *unknown);
+                lock(&self.0)
+                    .unreported
+                    .add(host, UnreportedAction::of(task, None, change, *unknown));
             }
             Notice::UnreportedOnDelegate { task, host, delegate, change, unknown } => {
-                lock(&self.0).unreported.add(task, host, Some(delegate), change, *unknown);
+                let action = UnreportedAction::of(task, Some(delegate), change, *unknown);
+                lock(&self.0).unreported.add(host, action);
+            }
+            Notice::SkippedProgram { task, host, delegate, change } => {
+                let action = UnreportedAction::of(task, delegate.as_deref(), change, true);
+                lock(&self.0).unreported.add(host, UnreportedAction { is_skipped: true, ..action });
             }
             _ => {}
         }

@@ -1,6 +1,7 @@
 //! Actions that tasks perform without reporting a change, mostly commands with
 //! `changed_when: false`. They are not pending changes, so a plan does not count them. They do run,
-//! so a reviewer sees them, and the apply may not run any others.
+//! so a reviewer sees them, and the apply may not run any others. The same holds for the commands
+//! that a plan only expects to be skipped.
 
 use crate::event::TaskInfo;
 use indexmap::IndexMap;
@@ -27,6 +28,35 @@ pub struct UnreportedAction {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<String>,
+    /// True for a handler, which may have the same path as a task.
+    #[serde(default, rename = "handler", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_handler: bool,
+    /// True if the plan skips the task because of a result that an earlier step may change.
+    #[doc(hidden)]
+    #[serde(default, rename = "skipped", skip_serializing_if = "std::ops::Not::not")]
+    pub is_skipped: bool,
+}
+
+impl UnreportedAction {
+    /// Describes a task's action. `unknown` is true if it is known only after apply.
+    pub(crate) fn of(
+        task: &TaskInfo,
+        delegate: Option<&str>,
+        change: &Change,
+        unknown: bool,
+    ) -> UnreportedAction {
+        UnreportedAction {
+            task: task.name.clone(),
+            place: task.place.clone(),
+            path: task.path.to_string(),
+            kind: change.kind.clone(),
+            name: change.name.clone(),
+            unknown,
+            delegate: delegate.map(str::to_owned),
+            is_handler: task.handler,
+            is_skipped: false,
+        }
+    }
 }
 
 /// An action and the hosts that perform it.
@@ -44,25 +74,8 @@ pub struct Unreported {
 pub(super) struct UnreportedLog(IndexMap<UnreportedAction, Vec<String>>);
 
 impl UnreportedLog {
-    /// Records that a task performs `change` on a host without reporting it. `unknown` is true if
-    /// that is known only after apply.
-    pub(super) fn add(
-        &mut self,
-        task: &TaskInfo,
-        host: &str,
-        delegate: Option<&str>,
-        change: &Change,
-        unknown: bool,
-    ) {
-        let action = UnreportedAction {
-            task: task.name.clone(),
-            place: task.place.clone(),
-            path: task.path.to_string(),
-            kind: change.kind.clone(),
-            name: change.name.clone(),
-            unknown,
-            delegate: delegate.map(str::to_owned),
-        };
+    /// Records an action on a host.
+    pub(super) fn add(&mut self, host: &str, action: UnreportedAction) {
         self.0.entry(action).or_default().push(host.to_owned());
     }
 

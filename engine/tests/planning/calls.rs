@@ -54,6 +54,32 @@ fn a_task_is_not_held_to_the_call_of_a_handler_on_the_same_line() {
 }
 
 #[test]
+fn a_task_may_not_make_the_changes_of_a_handler_on_the_same_line() {
+    let project = Project::with_tasks(
+        "
+    - {command: sh switch, changed_when: false}
+    - {slurp: {src: value}, register: file}
+    - {ping: , changed_when: true, notify: clean}
+    - import_role: {name: shop}",
+    );
+    for (name, text) in [
+        (
+            "roles/shop/tasks/main.yaml",
+            "- file: {path: '{{ file.content | b64decode }}', state: absent}",
+        ),
+        ("roles/shop/handlers/main.yaml", "- {name: clean, file: {path: cache, state: absent}}"),
+        ("switch", "printf cache > value"),
+        ("value", "nothing"),
+        ("cache", ""),
+    ] {
+        project.write(name, text);
+    }
+    project.run(0, "plan --out plan.json");
+    project.run(5, "apply plan.json");
+    assert!(project.path("cache").exists());
+}
+
+#[test]
 fn arguments_that_change_during_the_apply_are_refused() {
     // The plan takes this command for one that changes nothing.
     let switch = "
@@ -72,6 +98,8 @@ fn arguments_that_change_during_the_apply_are_refused() {
         format!("{{writer: {{}}, environment: {{A: \"{value}\"}}}}"),
         format!("{{copy: {{dest: out, content: \"{value}{{{{ probe.stderr }}}}\"}}}}"),
         "{template: {dest: out, src: gap.j2}}".to_owned(),
+        "{template: {dest: out, src: gap.j2, mode: '0600'}}".to_owned(),
+        "{template: {dest: out, src: gap.j2}, diff: false}".to_owned(),
         "{template: {dest: \"out{{ probe.stderr }}\", src: gap.j2}}".to_owned(),
         "{include_tasks: 'mor{{ probe.stderr }}e.yaml'}".to_owned(),
         "{include_tasks: more.yaml, loop: '{{ [1, probe.rc] | sort }}', when: item == 1}"
@@ -301,9 +329,10 @@ fn a_mode_that_yaml_reads_as_a_number_is_shown_in_octal() {
 }
 
 #[test]
-fn no_log_leaves_the_groups_of_an_unknown_user_visible() {
+fn no_log_leaves_the_name_and_groups_of_an_unknown_user_visible() {
     let task = "{user: {name: 'a{{ probe.stdout }}', groups: sudo, comment: canary}, no_log: true}";
     let plan = Project::with_tasks(&format!("{PROBE}\n    - {task}")).run(0, "plan");
+    assert!(plan.contains("? user a(known after apply)"), "{plan}");
     assert!(plan.contains("groups sudo") && !plan.contains("canary"), "{plan}");
 }
 
@@ -378,6 +407,8 @@ fn an_environment_is_enforced_but_not_stored() {
 fn the_allowance_covers_content_with_gaps() {
     for task in [
         "template: {dest: settings, src: in.j2}",
+        "template: {dest: settings, src: in.j2, mode: '0600'}",
+        "{template: {dest: settings, src: in.j2}, diff: false}",
         r#"copy: {dest: settings, content: "a\nb={{ probe.rc }}\n"}"#,
     ] {
         let project = disturbed_project(&format!("{PROBE}\n    - {task}"));
@@ -401,11 +432,13 @@ fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
             "copy: {dest: out, content: x}, loop: '{{ r.results }}', when: not item.stat.exists",
             0,
         ),
-        (look, "command: touch out, when: not r.stat.exists", 5),
+        (look, "command: touch out, when: not r.stat.exists", 0),
+        (look, "script: create, when: is_gone, vars: {is_gone: '{{ not r.stat.exists }}'}", 0),
         (restore, "file: {path: stray, state: absent}, when: r.changed", 5),
     ] {
         let project = disturbed_project(&format!("\n    - {first}\n    - {{{second}}}"));
         project.write("in.j2", "text");
+        project.write("create", format!("#!/bin/sh\ntouch {}", project.path("out").display()));
         assert!(project.run(0, "plan --out plan.json").contains("may also bring"));
         project.run(code, "apply plan.json");
         assert_eq!(project.path("out").exists(), code == 0, "{second}");

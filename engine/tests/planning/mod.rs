@@ -7,6 +7,7 @@ mod comment;
 mod delegates;
 mod diff;
 mod escaping;
+mod guesses;
 mod literal_text;
 mod observe;
 mod order;

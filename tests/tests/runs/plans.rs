@@ -389,3 +389,71 @@ fn a_plan_follows_firewall_rules_and_host_names_through_earlier_tasks() {
         "user.rules:2\nuser6.rules:2\nshop shop.example.org"
     );
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_saved_plan_holds_a_task_to_its_become_user() {
+    let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
+    let directory = directory.path();
+    std::fs::write(directory.join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    let engine = |arguments: &[&str]| Program::engine(arguments, directory, directory).run();
+    let user = "become: true, become_user: '{{ user.content | b64decode }}'";
+    let switch = r#"become: "{{ user.content | b64decode == 'root' }}""#;
+    for (task, keywords) in [
+        ("shell: echo new > /srv/kit/out", user),
+        ("shell: echo new > /srv/kit/out, when: probe.rc == 0", switch),
+        ("file: {path: /srv/kit/out, state: absent}", user),
+    ] {
+        let site = format!(
+            "
+- hosts: all
+  gather_facts: false
+  tasks:
+    - {{command: sh /srv/kit/script, changed_when: false, register: probe}}
+    - {{slurp: {{src: /srv/kit/user}}, register: user}}
+    - {{{task}, {keywords}}}"
+        );
+        std::fs::write(directory.join("site.yaml"), site).unwrap();
+        let root = "printf root >/srv/kit/user";
+        // The user changes before the apply, during it, or not at all.
+        for (before, during, code) in [(root, "", 5), ("true", root, 5), ("true", "", 0)] {
+            hosts.sh(0, &format!("mkdir -p /srv/kit; cd /srv/kit; echo old >out; printf carol >user; echo '{during}' >script; chmod 777 . *"));
+            engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0);
+            hosts.sh(0, before);
+            engine(&["apply", "plan.json"]).expect_exit(code);
+            assert_eq!(hosts.sh(0, "cat /srv/kit/out || true") == "old\n", code == 5, "{task}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_saved_plan_applies_to_files_that_do_not_bear_their_package_name() {
+    let site = "
+- hosts: all
+  gather_facts: false
+  tasks:
+    - apt: {name: nginx-light}
+    - copy: {dest: /etc/ufw/applications.d/shop, content: reviewed}
+    - file: {path: /var/www/html, state: directory, mode: '0750'}
+    - file: {path: /var/www/html/index.html, state: absent}
+    - file: {path: /var/www/html/index.nginx-debian.html, state: absent}
+    - file: {path: /etc/apt/sources.list.d/never.list, state: absent}";
+    let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
+    let directory = directory.path();
+    hosts.sh(0, "rm -rf /etc/ufw; apt-get -qq update");
+    std::fs::write(directory.join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(directory.join("site.yaml"), site).unwrap();
+    let engine = |arguments: &[&str]| {
+        Program::engine(arguments, directory, directory).run().expect_exit(0).out
+    };
+    for options in [&["--observe"][..], &[]] {
+        let plan =
+            engine(&[&["plan", "-i", "hosts.yaml", "--out", "plan.json"][..], options].concat());
+        for text in ["+ file /etc/ufw/applications.d/shop", "- file /var/www/html/index.html"] {
+            assert!(plan.contains(text) && !plan.contains("never.list"), "{plan}");
+        }
+    }
+    engine(&["apply", "plan.json"]);
+    assert_eq!(hosts.sh(0, "ls /var/www/html; stat -c %a /var/www/html"), "750\n");
+}

@@ -64,20 +64,36 @@ pub struct TaskCalls {
     shapes: HashMap<Shape, HashMap<String, Vec<Arc<ReviewedCall>>>>,
     highest_grant: Option<Grant>,
     is_binding: bool,
+    /// The calls with [`Grant::Target`], which the other fields leave out.
+    targets: Option<Box<TaskCalls>>,
 }
 
 impl TaskCalls {
     pub(crate) fn new<'c>(calls: impl Iterator<Item = &'c Arc<ReviewedCall>>) -> TaskCalls {
         let mut task = TaskCalls::default();
         for call in calls {
-            task.highest_grant = task.highest_grant.max(Some(call.grant));
-            task.is_binding |= call.is_binding;
-            let by_fingerprint = task.shapes.entry(shape_of(call)).or_default();
-            for fingerprint in std::iter::once(&call.fingerprint).chain(&call.portable) {
-                by_fingerprint.entry(fingerprint.clone()).or_default().push(call.clone());
+            if call.grant == Grant::Target {
+                task.targets.get_or_insert_default().insert(call);
+            } else {
+                task.insert(call);
             }
         }
         task
+    }
+
+    fn insert(&mut self, call: &Arc<ReviewedCall>) {
+        self.highest_grant = self.highest_grant.max(Some(call.grant));
+        self.is_binding |= call.is_binding;
+        let by_fingerprint = self.shapes.entry(shape_of(call)).or_default();
+        for fingerprint in std::iter::once(&call.fingerprint).chain(&call.portable) {
+            by_fingerprint.entry(fingerprint.clone()).or_default().push(call.clone());
+        }
+    }
+
+    /// Returns true if the task was planned only for other machines or users than those of `call`.
+    pub fn has_other_target(&self, call: &Call, fingerprinter: &Fingerprinter) -> bool {
+        let targets = self.targets.as_ref();
+        targets.is_some_and(|targets| targets.grant(&call.target(), fingerprinter).is_none())
     }
 
     /// Returns the most that any of the calls is granted, or `None` if there are none.
@@ -103,7 +119,9 @@ impl TaskCalls {
             let grant = |reviewed: &Arc<ReviewedCall>| {
                 let mut pairs = reviewed.gaps.iter().zip(&fillings);
                 let is_as_shown = pairs.all(|(gap, filling)| {
+                    // Such a call has no listed changes to fall back on.
                     gap.accepts_content(call, filling.as_ref(), fingerprinter)
+                        .unwrap_or(reviewed.grant == Grant::Arguments)
                 });
                 if is_as_shown { reviewed.grant } else { Grant::ListedChanges }
             };
@@ -114,7 +132,9 @@ impl TaskCalls {
 
     /// Returns true if all calls have the shape of `new`, and none has its known values.
     fn contradicts(&self, new: &ReviewedCall) -> bool {
-        let same_shape = self.shapes.get(&shape_of(new)).filter(|_| self.shapes.len() == 1);
+        let calls = if new.grant == Grant::Target { self.targets.as_deref() } else { Some(self) };
+        let calls = calls.filter(|calls| calls.shapes.len() == 1);
+        let same_shape = calls.and_then(|calls| calls.shapes.get(&shape_of(new)));
         same_shape.is_some_and(|by_fingerprint| {
             let mut fingerprints = std::iter::once(&new.fingerprint).chain(&new.portable);
             !fingerprints.any(|fingerprint| by_fingerprint.contains_key(fingerprint))

@@ -1,10 +1,10 @@
 //! Collects the calls of a run that is being planned.
 
-use super::{Call, Caller, Grant, HostCalls, ReviewedCall};
+use super::{Call, Caller, Doubt, Doubts, Grant, HostCalls, ReviewedCall};
 use crate::fingerprint::Fingerprinter;
 use indexmap::IndexMap;
 use language::locks::lock;
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 /// The calls of a plan, each once for all hosts.
@@ -15,8 +15,8 @@ pub struct CallLog {
     grants: Mutex<BTreeSet<Grant>>,
     is_strict: bool,
     calls: Mutex<IndexMap<ReviewedCall, BTreeSet<String>>>,
-    /// The machines on which a step has effects that the plan cannot list.
-    disturbed_machines: Mutex<HashSet<String>>,
+    /// What steps with unlisted effects may have changed.
+    pub doubts: Doubts,
 }
 
 impl CallLog {
@@ -27,18 +27,18 @@ impl CallLog {
             is_strict,
             grants: Mutex::default(),
             calls: Mutex::default(),
-            disturbed_machines: Mutex::default(),
+            doubts: Doubts::default(),
         }
     }
 
     /// Records that the plan cannot list all effects of a step on this machine.
     pub fn mark_disturbed(&self, machine: &str) {
-        lock(&self.disturbed_machines).insert(machine.to_owned());
+        self.doubts.mark_machine(machine, Doubt::Step);
     }
 
     /// Returns true if tasks on this machine are granted their declared state from now on.
     pub fn grants_declared_state(&self, machine: &str) -> bool {
-        !self.is_strict && lock(&self.disturbed_machines).contains(machine)
+        !self.is_strict && self.doubts.of_machine(machine).is_some()
     }
 
     /// Records a task's call for a host. With `is_binding`, the task may change
@@ -58,6 +58,13 @@ impl CallLog {
         }
     }
 
+    /// Holds a task to the machine and the user of a call, whatever its arguments.
+    pub fn record_target(&self, caller: Caller<'_>, host: &str, call: &Call) {
+        if self.fingerprinter.is_some() {
+            self.record(caller, host, &call.target(), Grant::Target, false);
+        }
+    }
+
     /// Returns the grants of the calls that have not been taken.
     pub fn grants(&self) -> BTreeSet<Grant> {
         lock(&self.grants).clone()
@@ -65,7 +72,7 @@ impl CallLog {
 
     /// Takes the recorded calls. Returns `None` for a plan that is only displayed.
     pub fn take(&self) -> Option<Vec<HostCalls>> {
-        lock(&self.disturbed_machines).clear();
+        self.doubts.clear();
         lock(&self.grants).clear();
         let calls = std::mem::take(&mut *lock(&self.calls)).into_iter();
         let calls =

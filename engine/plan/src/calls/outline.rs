@@ -2,12 +2,13 @@
 
 use crate::fingerprint::Fingerprinter;
 use host::review::fingerprint;
+use language::locks::lock;
 use protocol::model::text::Text;
 use serde::{Deserialize, Serialize};
 
 /// The known parts of a text. There is a gap between each two.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(super) struct Outline(Vec<Part>);
+pub(crate) struct Outline(Vec<Part>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Part {
@@ -30,6 +31,23 @@ impl Outline {
             }
         };
         Outline(text.literals().enumerate().map(part).collect())
+    }
+
+    /// Keeps the outline in memory, and returns the slow fingerprint that a plan stores instead. An
+    /// apply first plans again, and so finds the outline if the known parts are still the same.
+    pub(super) fn keep_private(self, fingerprinter: &Fingerprinter) -> String {
+        let parts: String = self.0.iter().map(|part| part.fingerprint.as_str()).collect();
+        let fingerprint = fingerprinter.fingerprint_text(&parts, true).exact;
+        lock(&fingerprinter.private_outlines).insert(fingerprint.clone(), self);
+        fingerprint
+    }
+
+    /// Returns the outline for which `keep_private` has returned this fingerprint.
+    pub(super) fn find_private(
+        fingerprint: &str,
+        fingerprinter: &Fingerprinter,
+    ) -> Option<Outline> {
+        lock(&fingerprinter.private_outlines).get(fingerprint).cloned()
     }
 
     /// Returns true if `text` consists of the known parts, with anything in the gaps.

@@ -53,7 +53,7 @@ pub(super) fn edited_attribute(planned: &ResourceChange, name: &str) -> Differen
 
 /// Describes a call whose arguments were not reviewed. They may be secret, so none is named.
 pub(super) fn other_arguments() -> Difference {
-    ("the task's arguments".into(), "those of the plan".into(), "others".into())
+    ("the task's arguments, user or machine".into(), "those of the plan".into(), "others".into())
 }
 
 /// Describes a change in one line.

@@ -219,24 +219,23 @@ impl Guard {
             return TaskReview::unrestricted();
         }
         let keys = self.reviewed_keys(task, host, state);
-        let rows: Vec<&PlannedResult> = (keys.iter().flat_map(|key| self.planned_rows(key, host)))
-            .filter(|(position, _)| !state.completed_handler_runs.contains(position))
-            .map(|(_, row)| row)
-            .collect();
+        let rows: Vec<&PlannedResult> =
+            (keys.iter().flat_map(|key| self.planned_rows(task, key, host)))
+                .filter(|(position, _)| !state.completed_handler_runs.contains(position))
+                .map(|(_, row)| row)
+                .collect();
         let unreported: Vec<_> =
-            keys.iter().flat_map(|key| self.planned_actions(key, host)).collect();
+            keys.iter().flat_map(|key| self.planned_actions(task, key, host)).collect();
         // An edited file must not grant more than it displays.
         let shows_arguments = rows.iter().any(|row| row.is_unknown())
-            || unreported.iter().any(|action| action.unknown);
+            || unreported.iter().any(|action| action.unknown && !action.is_skipped);
         let highest = if shows_arguments { Grant::Arguments } else { Grant::DeclaredState };
-        let calls = keys.iter().flat_map(|key| self.planned_calls(key, host));
+        let calls = keys.iter().flat_map(|key| self.planned_calls(task, key, host));
         TaskReview::new(
             rows.into_iter(),
             &unreported,
             &state.unapplied_changes,
-            TaskCalls::new(
-                calls.filter(|call| call.is_handler == task.handler && call.grant <= highest),
-            ),
+            TaskCalls::new(calls.filter(|call| call.grant <= highest)),
             Vintage::of(self.unreported.is_some(), self.calls.is_some()),
         )
     }
@@ -263,19 +262,40 @@ impl Guard {
 
     fn has_entry(&self, task: &TaskInfo, host: &str) -> bool {
         let key = self.key_of(task);
-        self.planned_rows(key, host).next().is_some()
-            || !self.planned_actions(key, host).is_empty()
-            || !self.planned_calls(key, host).is_empty()
+        self.planned_rows(task, key, host).next().is_some()
+            || self.planned_actions(task, key, host).next().is_some()
+            || self.planned_calls(task, key, host).next().is_some()
     }
 
-    fn planned_actions(&self, key: &str, host: &str) -> &[UnreportedAction] {
+    /// Returns true if an entry with the task's path is its own. A role's task and handler have one
+    /// path if they are on the same line. Plans without calls do not mark every handler.
+    fn is_entry_of(&self, task: &TaskInfo, is_handler: bool) -> bool {
+        self.calls.is_none() || task.handler == is_handler
+    }
+
+    fn planned_actions(
+        &self,
+        task: &TaskInfo,
+        key: &str,
+        host: &str,
+    ) -> impl Iterator<Item = &UnreportedAction> {
         let key = (self.unknown_hosts.planned_name(key, host).to_owned(), key.to_owned());
-        self.unreported.as_ref().and_then(|actions| actions.get(&key)).map_or(&[], Vec::as_slice)
+        let actions = self.unreported.as_ref().and_then(|actions| actions.get(&key));
+        actions
+            .into_iter()
+            .flatten()
+            .filter(move |action| self.is_entry_of(task, action.is_handler))
     }
 
-    fn planned_calls(&self, key: &str, host: &str) -> &[Arc<ReviewedCall>] {
+    fn planned_calls(
+        &self,
+        task: &TaskInfo,
+        key: &str,
+        host: &str,
+    ) -> impl Iterator<Item = &Arc<ReviewedCall>> {
         let host = self.unknown_hosts.planned_name(key, host);
-        self.calls.as_ref().map_or(&[], |calls| calls.of_task(host, key))
+        let calls = self.calls.as_ref().map(|calls| calls.of_task(host, key));
+        calls.into_iter().flatten().filter(move |call| self.is_entry_of(task, call.is_handler))
     }
 
     /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
@@ -347,13 +367,18 @@ impl Guard {
             .any(|change| change.action == Action::Run || change.resource.kind() == Kind::Other);
         let is_unlisted_task =
             enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host);
+        let is_listed_as_skipped =
+            || self.planned_actions(task, self.key_of(task), host).any(|action| action.is_skipped);
         let is_granted = match call {
             CallStatus::Granted(grant) if grant >= Grant::DeclaredState => true,
             _ if is_unlisted_task => !runs_program,
-            CallStatus::Granted(Grant::IfReached) => !runs_program || state.has_used_allowance,
+            CallStatus::Granted(Grant::IfReached) => {
+                !runs_program || is_listed_as_skipped() || state.has_used_allowance
+            }
             // The plan did not reach a handler that only an unlisted change notifies.
             CallStatus::Granted(_) => task.handler && state.has_used_allowance,
-            CallStatus::NotRecorded | CallStatus::Differs => {
+            CallStatus::Differs => false,
+            CallStatus::NotRecorded => {
                 task.handler && state.has_used_allowance && review.calls().highest_grant().is_none()
             }
         };
@@ -413,6 +438,7 @@ impl Guard {
     /// play and source position.
     fn planned_rows<'a>(
         &'a self,
+        task: &'a TaskInfo,
         key: &str,
         host: &'a str,
     ) -> impl Iterator<Item = (Position, &'a PlannedResult)> {
@@ -424,6 +450,7 @@ impl Guard {
             let row = planned.tasks[task_index]
                 .hosts
                 .get(host)
+                .filter(|_| self.is_entry_of(task, planned.tasks[task_index].handler))
                 .filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
             Some(((play, task_index), row))
         })
@@ -432,7 +459,7 @@ impl Guard {
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let rows: Vec<(Position, &PlannedResult)> =
-            self.planned_rows(self.key_of(task), host).collect();
+            self.planned_rows(task, self.key_of(task), host).collect();
         if !self.checks_before_change
             && !result.is_failure()
             && !rows.iter().any(|(_, row)| row.is_unknown())
@@ -459,8 +486,8 @@ impl Guard {
         let state = hosts.entry(host.to_owned()).or_default();
         state.running.remove(&task.id);
         let keys = self.reviewed_keys(task, host, state);
-        let mut calls = keys.iter().flat_map(|key| self.planned_calls(key, host));
-        if calls.any(|call| call.grant == Grant::UnlistedTasks) {
+        let calls = keys.iter().flat_map(|key| self.planned_calls(task, key, host));
+        if calls.map(|call| call.grant).max() == Some(Grant::UnlistedTasks) {
             state.open_includes.push(format!("{}[", task.path));
         }
         if rows.iter().any(|&((play, index), row)| {

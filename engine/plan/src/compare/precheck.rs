@@ -69,6 +69,8 @@ pub(super) fn differences(
     let is_allowed = |found: &ResourceChange| {
         rules.is_partly_known
             || found.is_refresh()
+            // Earlier releases doubted fewer missing files. A real removal is still refused.
+            || rules.vintage != Vintage::Current && found.action == Action::Delete && found.is_unknown_before()
             // The package lists are no precondition if the apply updates them.
             || may_change_packages && found.installs_package()
             || planned

@@ -1,4 +1,4 @@
-//! Lists what a plan's tasks do without reporting a change.
+//! Lists what a plan's tasks do without reporting a change, and the skipped programs that may run.
 
 use super::outline::format_machines;
 use super::text::format_hosts;
@@ -9,6 +9,15 @@ use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;
 
 const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
+const SKIPPED_HEADING: &str = "Skipped, unless an earlier step changes what its condition reads";
+
+/// Returns the headings that have entries, with those entries.
+fn sections(entries: &[Unreported]) -> Vec<(&'static str, Vec<&Unreported>)> {
+    let (skipped, others): (Vec<_>, Vec<_>) =
+        entries.iter().partition(|entry| entry.action.is_skipped);
+    let all = [(HEADING, others), (SKIPPED_HEADING, skipped)];
+    all.into_iter().filter(|(_, entries)| !entries.is_empty()).collect()
+}
 
 /// Returns an entry's marker (`!`, or `?` if unknown), its action, and its task and hosts. The
 /// hosts are omitted if the entry applies to all `host_count` hosts of the plan.
@@ -30,11 +39,12 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
 
 /// Renders the list as text. It is empty if there is nothing to list.
 pub fn render_text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
-    let mut out = if entries.is_empty() {
-        String::new()
-    } else {
-        format!("\n{}\n", paint.bold(&format!("{HEADING}:")))
-    };
+    let sections = sections(entries).into_iter();
+    sections.map(|(heading, entries)| text_section(heading, &entries, host_count, paint)).collect()
+}
+
+fn text_section(heading: &str, entries: &[&Unreported], host_count: usize, paint: Paint) -> String {
+    let mut out = format!("\n{}\n", paint.bold(&format!("{heading}:")));
     for entry in entries {
         let (sign, action, task) = describe_entry(entry, host_count);
         let action = escape::escape_multiline(action.trim_end());
@@ -47,12 +57,23 @@ pub fn render_text(entries: &[Unreported], host_count: usize, paint: Paint) -> S
     out
 }
 
-/// Renders the list as a folded Markdown section of about `max_bytes` at most. Entries that do not
+/// Renders the list as folded Markdown sections of about `max_bytes` at most. Entries that do not
 /// fit are counted.
 pub fn render_markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> String {
-    if entries.is_empty() {
-        return String::new();
-    }
+    let sections = sections(entries);
+    let max_bytes = max_bytes / sections.len().max(1);
+    sections
+        .iter()
+        .map(|(heading, entries)| markdown_section(heading, entries, host_count, max_bytes))
+        .collect()
+}
+
+fn markdown_section(
+    heading: &str,
+    entries: &[&Unreported],
+    host_count: usize,
+    max_bytes: usize,
+) -> String {
     let mut list = String::new();
     for (listed, entry) in entries.iter().enumerate() {
         let (sign, action, task) = describe_entry(entry, host_count);
@@ -69,7 +90,7 @@ pub fn render_markdown(entries: &[Unreported], host_count: usize, max_bytes: usi
     }
     format!(
         "\n<details><summary>{}: {}</summary>\n\n{list}\n</details>\n",
-        HEADING.replace('`', ""),
+        heading.replace('`', ""),
         entries.len()
     )
 }

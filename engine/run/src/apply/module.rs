@@ -119,8 +119,9 @@ fn with_placeholders_for(
             .render_with_gaps(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
         has_secret |= value.has_secret() || text.has(Gap::Secret);
         *value = text.to_string().into();
-        if CONTENT_ARGUMENTS.contains(&name) && is_public(&text) {
-            calls::update(|call| call.set_partial_argument(name, text));
+        if CONTENT_ARGUMENTS.contains(&name) {
+            let is_public = is_public(&text);
+            calls::update(|call| call.set_partial_argument(name, text, is_public));
         }
     }
     Some(PartialArguments { args, has_secret })

@@ -3,6 +3,7 @@
 mod check_mode_dependence;
 mod conditional;
 pub(crate) mod duration;
+mod expected_results;
 mod failed_task;
 pub(crate) mod failure;
 pub(crate) mod handlers;
@@ -157,6 +158,7 @@ async fn run_and_commit(
     let status = outcome.status;
     if !step.is_include() {
         ctx.record_skipped_calls(&outcome);
+        ctx.record_expected_results(&outcome);
     }
     let is_observed = ctx.is_observed(&outcome);
     if !run.mode.is_apply() && !is_observed && unknown::may_fail(&outcome) {

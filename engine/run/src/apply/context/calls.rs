@@ -2,12 +2,14 @@
 //! compares it with the record.
 
 use super::TaskContext;
+use crate::apply::module::target::become_user_name;
 use crate::apply::outcome::no_log::hide_change;
 use crate::apply::outcome::{PlannedCall, TaskOutcome};
+use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::diagnostic::Kind as ErrorKind;
 use language::unstable::url_passwords;
-use plan::calls::{Call, CallLog, Caller, Grant};
+use plan::calls::{Call, CallLog, Caller, Doubt, Grant};
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::change::{Action, Change};
@@ -113,6 +115,13 @@ impl TaskContext<'_> {
         controller_actions::traits(short_name(&self.task.action.module)).runs_command
     }
 
+    /// Returns true if the task runs a program of the user's choice: a command, a script or a module
+    /// that is not built in.
+    pub(crate) fn runs_program(&self) -> bool {
+        let module = short_name(&self.task.action.module);
+        controller_actions::traits(module).takes_command_line || !is_built_in(module)
+    }
+
     /// Starts tracking a call with these arguments, if the run records calls or is held to them.
     pub(crate) fn begin_call(&self, scope: &HostScope, module: &str, args: &Map) {
         if self.call_log().is_none() && self.run.rules.reviewed_plan.get().is_none() {
@@ -130,11 +139,13 @@ impl TaskContext<'_> {
             && args.get("_raw_params").is_some_and(|value| value.first_unknown().is_some());
         let arguments =
             if are_names_unknown { Value::unknown("args") } else { args.clone().into() };
+        let become_user = become_user_name(self, scope, &delegate);
         let mut call = Call::new(module, delegate, arguments);
+        if let Some(user) = become_user {
+            call.set_become_user(user);
+        }
         // Only a module itself knows which of its arguments are secret.
-        let is_built_in =
-            modules::registry::find(module).is_some() || controller_actions::find(module).is_some();
-        if scope.hidden || !is_built_in {
+        if scope.hidden || !is_built_in(module) {
             call.mark_secret();
         }
         let nodes = self.inherited.others.get("environment").into_iter().flatten();
@@ -155,8 +166,19 @@ impl TaskContext<'_> {
     pub(crate) fn record_calls(&self, outcome: &TaskOutcome) {
         let Some(log) = self.call_log() else { return };
         let mark_disturbed = || {
+            // Most applies never reach a `rescue`.
+            let is_program = self.runs_program()
+                && !outcome.changes.is_empty()
+                && self
+                    .inherited
+                    .sections
+                    .iter()
+                    .all(|section| section.part != SectionKind::Rescue);
+            let doubt = if is_program { Doubt::Program } else { Doubt::Step };
             let delegates = outcome.calls.iter().filter_map(|call| call.delegate.as_deref());
-            delegates.chain([self.host]).for_each(|machine| log.mark_disturbed(machine));
+            delegates
+                .chain([self.host])
+                .for_each(|machine| log.doubts.mark_machine(machine, doubt));
         };
         let disturbs = (has_unlisted_effects(outcome) || !outcome.unreported.is_empty())
             && !self.is_observed(outcome);
@@ -172,6 +194,9 @@ impl TaskContext<'_> {
             let may_converge = !outcome.is_failure()
                 && machines.any(|machine| log.grants_declared_state(machine))
                 && call.is_known_except(&OPEN_ARGUMENTS);
+            if *shows_arguments || may_converge || *has_effects {
+                log.record_target(Caller::of(&self.task_info), self.host, call);
+            }
             let grant = if *shows_arguments {
                 Grant::Arguments
             } else if may_converge {
@@ -187,6 +212,10 @@ impl TaskContext<'_> {
             mark_disturbed();
         }
     }
+}
+
+fn is_built_in(module: &str) -> bool {
+    modules::registry::find(module).is_some() || controller_actions::find(module).is_some()
 }
 
 /// Returns true for a package whose exact version is known only after apply.

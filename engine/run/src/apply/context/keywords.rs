@@ -146,7 +146,8 @@ impl TaskContext<'_> {
 
     /// Evaluates the task's `when`. It is at most unknown on a host that may not be in the play.
     pub(crate) fn evaluate_when(&self, scope: &HostScope) -> Result<(Condition, Option<String>)> {
-        let (condition, source) = self.evaluate_conditions(&self.inherited.when, scope)?;
+        let warn = |node: &Node, error: &Diagnostic| self.warn_of_later_error(node, scope, error);
+        let (condition, source) = self.evaluate_in_order(&self.inherited.when, scope, warn)?;
         if condition != Condition::True || self.run.mode.is_apply() {
             return Ok((condition, source));
         }
@@ -166,6 +167,16 @@ impl TaskContext<'_> {
         conditions: &[Node],
         scope: &HostScope,
     ) -> Result<(Condition, Option<String>)> {
+        self.evaluate_in_order(conditions, scope, |_, _| {})
+    }
+
+    /// Like `evaluate_conditions`. `on_later_error` gets the errors that follow an unknown condition.
+    fn evaluate_in_order(
+        &self,
+        conditions: &[Node],
+        scope: &HostScope,
+        on_later_error: impl Fn(&Node, &Diagnostic),
+    ) -> Result<(Condition, Option<String>)> {
         let template_scope = scope.template_scope();
         let mut first_unknown = None;
         for node in conditions {
@@ -178,11 +189,24 @@ impl TaskContext<'_> {
                     _ = first_unknown.get_or_insert_with(|| (unknown, Some(condition_source(node))))
                 }
                 // The apply may never reach this condition.
-                Err(_) if first_unknown.is_some() => {}
+                Err(error) if first_unknown.is_some() => on_later_error(node, &error),
                 Err(error) => return Err(error),
             }
         }
         Ok(first_unknown.unwrap_or((Condition::True, None)))
+    }
+
+    /// Warns of an error in a condition that follows an unknown one. The plan may not list the task
+    /// at all, because the host matches it or a later condition is false.
+    fn warn_of_later_error(&self, condition: &Node, scope: &HostScope, error: &Diagnostic) {
+        let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
+        if self.run.mode.is_plan() && is_final && error.kind != Kind::Unknown {
+            // Omit the error, because it may quote a secret.
+            let warning = Diagnostic::input(
+                "this condition cannot be evaluated now; the task may fail if the conditions before it hold",
+            );
+            self.run.compiler.loader.warn(warning.at(condition.place()));
+        }
     }
 
     /// The task's `timeout`.

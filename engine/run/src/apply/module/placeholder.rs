@@ -77,7 +77,8 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
         })
     };
     let subject_argument = only_subject_argument(args);
-    let mut change = Change::new(Action::Run, module, subject::of(ctx, scope, args));
+    let subject = command_line(&subject_argument).unwrap_or_else(|| subject::of(ctx, scope, args));
+    let mut change = Change::new(Action::Run, module, subject);
     for (name, value) in args {
         let name = name.to_string();
         let mut field =
@@ -108,6 +109,18 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
     }
     redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
     change
+}
+
+/// Returns `argv` as a command line, unless a word is unknown or secret.
+fn command_line(args: &Map) -> Option<String> {
+    let argv =
+        args.get("argv").filter(|argv| argv.first_unknown().is_none() && !argv.has_secret())?;
+    let words = argv.as_list()?.iter().map(ToString::to_string);
+    // Escaped quotes could keep the redactors from recognising a secret.
+    words
+        .clone()
+        .all(|word| !word.contains('\''))
+        .then(|| url_passwords::redact(&host::Command::new(words).command_line()).into_owned())
 }
 
 fn has_secret_name(name: &str) -> bool {

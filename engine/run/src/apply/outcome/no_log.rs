@@ -53,7 +53,15 @@ fn is_public_field(change: &Change, field: &Field) -> bool {
 /// Returns true if `no_log` hides a change's name, because it is or may be a command line.
 pub(crate) fn hides_name(change: &Change) -> bool {
     let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);
-    Kind::of(&change.kind) == Kind::Command || change.action == Action::Run && !is_path
+    // A task that a plan cannot simulate is listed under its module, with its `name` if it has one.
+    let declares = |argument| declared_argument(&change.kind, argument).is_some();
+    let is_resource_name = || {
+        declares("name")
+            && !["url", "src", "cmd"].into_iter().any(declares)
+            && !change.name.contains("://")
+    };
+    Kind::of(&change.kind) == Kind::Command
+        || change.action == Action::Run && !is_path && !is_resource_name()
 }
 
 /// Returns a change as `no_log` shows it, with `hide` applied to the values that are not public.

@@ -290,10 +290,24 @@ impl<'a> ConnectionOptions<'a> {
 
     /// Returns the task's `become` user, or `None` if `become` is off.
     pub(crate) fn become_user(&self) -> Result<Option<Become>> {
-        let settings = &self.run.options;
-        let should_become =
-            self.bool_option(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
-        if should_become { self.configured_become_user().map(Some) } else { Ok(None) }
+        self.becomes()?.then(|| self.configured_become_user()).transpose()
+    }
+
+    /// Like `become_user`, but renders only the name.
+    pub(crate) fn become_user_name(&self) -> Result<Option<Value>> {
+        self.becomes()?.then(|| self.configured_user_name()).transpose()
+    }
+
+    fn becomes(&self) -> Result<bool> {
+        Ok(self.bool_option(&["ansible_become"], "become")?.unwrap_or(self.run.options.becomes))
+    }
+
+    fn configured_user_name(&self) -> Result<Value> {
+        let name = match self.first_variable(&["ansible_become_user"])? {
+            None => self.keyword("become_user")?,
+            name => name,
+        };
+        Ok(name.unwrap_or_else(|| self.run.options.become_user.as_deref().unwrap_or("root").into()))
     }
 
     /// Returns the `become` user, whether or not `become` is on.
@@ -306,10 +320,7 @@ impl<'a> ConnectionOptions<'a> {
             || "sudo".to_string(),
             |m| m.rsplit('.').next().unwrap_or_default().to_string(),
         );
-        let user = self
-            .string_option(&["ansible_become_user"], "become_user")?
-            .or_else(|| settings.become_user.clone());
-        let user = user.unwrap_or_else(|| "root".into());
+        let user = self.configured_user_name()?.reveal().to_string();
         validate_user_name(&user)?;
         let passwords = [
             "ansible_become_password",

@@ -75,8 +75,19 @@ impl Reviewer<'_> {
         self.guard.task_review(self.task, self.host)
     }
 
+    /// Returns true if the task was planned for another machine or user.
+    fn has_other_target(&self) -> bool {
+        let call = self.call.as_ref().zip(self.run.options.fingerprinter.as_deref());
+        call.is_some_and(|(call, fingerprinter)| {
+            self.review().calls().has_other_target(call, fingerprinter)
+        })
+    }
+
     /// Compares the call with those that the plan has for the task.
     fn call_status(&self) -> CallStatus {
+        if self.has_other_target() {
+            return CallStatus::Differs;
+        }
         let review = self.review();
         let call = self.call.as_ref().filter(|_| review.calls().highest_grant().is_some());
         let Some((call, fingerprinter)) = call.zip(self.run.options.fingerprinter.as_deref())
@@ -92,7 +103,11 @@ impl Reviewer<'_> {
 
     /// Returns true if the task is bound to other calls than this one.
     pub(crate) fn is_call_unreviewed(&self) -> bool {
-        self.review().calls().is_binding() && self.call_status() == CallStatus::Differs
+        if self.review().calls().is_binding() {
+            self.call_status() == CallStatus::Differs
+        } else {
+            self.has_other_target()
+        }
     }
 
     /// Returns true if the plan shows the call's arguments instead of changes, so that its changes

@@ -1,6 +1,7 @@
 //! Plans a task that may or may not run. If possible, it is planned as if it ran; otherwise the plan
 //! shows its arguments.
 
+use super::loops::LoopItems;
 use super::offline;
 use crate::apply::action::{add_host, run_action};
 use crate::apply::context::{TaskContext, calls};
@@ -13,6 +14,8 @@ use crate::apply::outcome::disclosure::apply_diff_keyword;
 use crate::apply::run::redaction::with_secrets_marked;
 use crate::vars::HostScope;
 use crate::vars::prediction::{track_check_mode_dependence, without_executing};
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::template::Condition;
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
 use protocol::value::Map;
@@ -55,6 +58,19 @@ impl TaskContext<'_> {
             Box::pin(async { self.track_call(Some(description.clone()), pin!(work)).await }).await;
         apply_diff_keyword(&mut outcome.changes, self.evaluate_diff(scope));
         outcome
+    }
+
+    /// In a plan, makes undefined items unknown if the task's condition is. The condition may exist
+    /// to prevent this very error.
+    pub(crate) fn defer_loop_error(&self, error: Box<Diagnostic>) -> Result<LoopItems> {
+        if self.run.mode.is_plan()
+            && error.kind == Kind::Undefined
+            && let Ok((Condition::Unknown(cause), _)) =
+                self.evaluate_conditions(&self.inherited.when, &self.scope)
+        {
+            return Ok(LoopItems::Unknown(cause.to_string()));
+        }
+        Err(error)
     }
 
     /// Returns an unknown outcome with the variables that the task may set.

@@ -13,17 +13,20 @@ use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget};
 use crate::graph::compile::{RoleCall, find_task_file, missing_file_error, role_name_location};
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
+use crate::vars::prediction::without_executing;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use language::source::SourceLocation;
 use language::template::Condition;
 use language::yaml::Node;
+use plan::calls::Doubt;
 use plan::event::Changed;
 use playbook::{Item, Vars, short_name};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::path::Path;
 use std::sync::Arc;
+use tokio::sync::OnceCell;
 
 use unknown::PlannedInclude;
 pub(crate) use unknown::plan_uncertain_include;
@@ -65,23 +68,50 @@ pub(crate) async fn request_include(
             }
             TaskOutcome { cannot_be_ignored: true, ..failed_outcome(ctx, &error) }
         }
-        // A loop records which items it skipped.
-        Ok(IncludeDecision::Skipped(condition)) if ctx.task.looped.is_some() => {
-            TaskOutcome::skipped(condition)
+        Ok(IncludeDecision::Skipped(condition)) => {
+            let skipped = match ctx.task.looped {
+                // A loop records which items it skipped.
+                Some(_) => TaskOutcome::skipped(condition),
+                None => ctx.skipped_by_condition(condition),
+            };
+            Box::pin(plan_if_skip_is_doubtful(ctx, step)).await.unwrap_or(skipped)
         }
-        Ok(IncludeDecision::Skipped(condition)) => ctx.skipped_by_condition(condition),
-        Ok(IncludeDecision::Unknown(reason)) => {
-            let outcome = TaskOutcome::unknown(&ctx.task_info.name, reason);
-            if ctx.run.mode.is_apply() || !ctx.start().await {
-                return outcome;
-            }
-            let PlannedInclude { may_set, is_complete } = plan_uncertain_include(ctx, step).await;
-            // Its tasks are listed, so the include itself need not be.
-            let changed = if is_complete { Changed::No } else { outcome.changed };
-            TaskOutcome { possibly_set_variables: may_set, changed, ..outcome }
-        }
+        Ok(IncludeDecision::Unknown(reason)) => unknown_outcome(ctx, step, reason).await,
         Err(error) => failed_outcome(ctx, &error),
     }
+}
+
+/// Returns the outcome of an include that is unknown at plan time, after planning its tasks.
+async fn unknown_outcome(ctx: &TaskContext<'_>, step: &Step, reason: String) -> TaskOutcome {
+    let outcome = TaskOutcome::unknown(&ctx.task_info.name, reason);
+    if ctx.run.mode.is_apply() || !ctx.start().await {
+        return outcome;
+    }
+    let PlannedInclude { may_set, is_complete } = plan_uncertain_include(ctx, step).await;
+    // Its tasks are listed, so the include itself need not be.
+    let changed = if is_complete { Changed::No } else { outcome.changed };
+    TaskOutcome { possibly_set_variables: may_set, changed, ..outcome }
+}
+
+/// Plans a skipped include as conditional if an earlier program may change what its condition reads.
+async fn plan_if_skip_is_doubtful(ctx: &TaskContext<'_>, step: &Step) -> Option<TaskOutcome> {
+    if !ctx.run.mode.is_plan() || !ctx.run.options.targets.is_empty() || !ctx.start().await {
+        return None;
+    }
+    let scope = ctx.without_expected_results(&ctx.scope, Doubt::Program)?;
+    let cause = without_executing(|| ctx.cause_of_doubt(&ctx.inherited.when, &ctx.scope, &scope))?;
+    let ctx = TaskContext {
+        started: OnceCell::new_with(Some(true)),
+        ..TaskContext::new(
+            (ctx.run, ctx.batch),
+            (step, ctx.task),
+            ctx.host,
+            scope,
+            (ctx.slot, ctx.snapshot),
+        )
+    };
+    let reason = format!("may include: its condition depends on {cause}");
+    Some(unknown_outcome(&ctx, step, reason).await)
 }
 
 fn store_requests(
@@ -157,7 +187,7 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
     let Some(task_loop) = &ctx.task.looped else {
         return evaluate_item(ctx, step, &ctx.scope, Map::default());
     };
-    let items = match ctx.loop_items(task_loop) {
+    let items = match ctx.loop_items(task_loop).or_else(|error| ctx.defer_loop_error(error)) {
         Ok(LoopItems::Known(items)) => items,
         Ok(LoopItems::Unknown(cause)) => {
             return Ok(IncludeDecision::Unknown(format!(

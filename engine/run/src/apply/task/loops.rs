@@ -207,28 +207,29 @@ impl TaskContext<'_> {
     /// Runs the task for each item of its loop, pipelined where that is safe, reports each item,
     /// and returns the combined outcome.
     async fn run_items(&self, task_loop: &Loop) -> Result<TaskOutcome> {
-        let items = match self.loop_items(task_loop)? {
-            LoopItems::Known(items) => items,
-            LoopItems::Unknown(cause) => {
-                let scope = self.scope_with_unknown_item(&cause);
-                if let Ok((Condition::False, condition)) =
-                    self.evaluate_conditions(&self.inherited.when, &scope)
-                {
-                    return Ok(self.skipped_by_condition(condition));
+        let items =
+            match self.loop_items(task_loop).or_else(|error| self.defer_loop_error(error))? {
+                LoopItems::Known(items) => items,
+                LoopItems::Unknown(cause) => {
+                    let scope = self.scope_with_unknown_item(&cause);
+                    if let Ok((Condition::False, condition)) =
+                        self.evaluate_conditions(&self.inherited.when, &scope)
+                    {
+                        return Ok(self.skipped_by_condition(condition));
+                    }
+                    let outcome = self
+                        .plan_possible_run(
+                            &scope,
+                            format!("runs for items that depend on {cause}"),
+                            true,
+                        )
+                        .await;
+                    return Ok(TaskOutcome {
+                        hidden: scope.hidden,
+                        ..self.suppress_uncertain_changes(outcome)
+                    });
                 }
-                let outcome = self
-                    .plan_possible_run(
-                        &scope,
-                        format!("runs for items that depend on {cause}"),
-                        true,
-                    )
-                    .await;
-                return Ok(TaskOutcome {
-                    hidden: scope.hidden,
-                    ..self.suppress_uncertain_changes(outcome)
-                });
-            }
-        };
+            };
         let control = match self.read_loop_control() {
             Ok(control) => control,
             Err(error) => {

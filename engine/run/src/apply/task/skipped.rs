@@ -1,20 +1,20 @@
 //! Records the calls of tasks that a plan skips because of an earlier task's result. After a step
 //! with unlisted effects, that result is only an expectation.
 
-use crate::apply::context::keywords::condition_source;
 use crate::apply::context::{TaskContext, calls};
-use crate::apply::module::arguments::{content, render_arguments};
+use crate::apply::module::arguments::{content, render_arguments, render_known_arguments};
+use crate::apply::module::placeholder;
 use crate::apply::module::subject::module_may_change_host;
-use crate::apply::outcome::TaskOutcome;
+use crate::apply::module::target::changed_delegate;
+use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::redaction::with_secrets_marked;
 use crate::vars::HostScope;
 use crate::vars::prediction::without_executing;
-use language::locks::read;
-use language::template::Condition;
 use language::yaml::Node;
-use plan::calls::{Caller, Grant};
-use plan::event::Status;
+use plan::calls::{Caller, Doubt, Grant};
+use plan::event::{Notice, Status};
 use playbook::short_name;
+use protocol::change::Change;
 use protocol::value::Value;
 
 impl TaskContext<'_> {
@@ -29,61 +29,77 @@ impl TaskContext<'_> {
         {
             return;
         }
-        let loops_over_results =
-            self.task.looped.as_ref().is_some_and(|task_loop| self.names_result(&task_loop.items));
-        let (expected, fixed): (Vec<Node>, Vec<Node>) = self
-            .inherited
-            .when
-            .iter()
-            .cloned()
-            .partition(|node| loops_over_results || self.names_result(node));
-        if expected.is_empty() {
+        let Some(doubtful_scope) = self.without_expected_results(&self.scope, Doubt::Step) else {
             return;
-        }
+        };
         without_executing(|| {
+            let names_result = |node: &Node| self.doubt_of_names_in(node).is_some();
+            let task_loop = self.task.looped.as_ref();
+            let loops_over_results =
+                task_loop.is_some_and(|task_loop| names_result(&task_loop.items));
+            let is_expected = |node: &Node| {
+                let conditions = std::slice::from_ref(node);
+                loops_over_results
+                    || names_result(node)
+                    || self.cause_of_doubt(conditions, &self.scope, &doubtful_scope).is_some()
+            };
+            let (expected, fixed): (Vec<Node>, Vec<Node>) =
+                self.inherited.when.iter().cloned().partition(is_expected);
+            if expected.is_empty() {
+                return;
+            }
             for scope in self.possible_item_scopes() {
                 let scope = scope.with_pending(None);
-                let is_false = |conditions: &[Node]| {
-                    matches!(
-                        self.evaluate_conditions(conditions, &scope),
-                        Ok((Condition::False, _))
-                    )
-                };
-                if is_false(&fixed) || !is_false(&expected) {
+                if self.are_false(&fixed, &scope) || !self.are_false(&expected, &scope) {
                     continue;
                 }
                 let call = calls::capture(|| self.describe_call(&scope, module));
-                if let Some(call) = call.filter(|call| call.is_known_except(&[])) {
-                    log.record(
-                        Caller::of(&self.task_info),
-                        self.host,
-                        &call,
-                        Grant::IfReached,
-                        false,
-                    );
+                // A reviewer sees the gaps only in the call of a program.
+                if let Some(call) =
+                    call.filter(|call| self.runs_program() || call.is_known_except(&[]))
+                {
+                    let caller = Caller::of(&self.task_info);
+                    log.record_target(caller, self.host, &call);
+                    log.record(caller, self.host, &call, Grant::IfReached, false);
                 }
             }
         });
     }
 
-    /// Returns true if an expression names a variable from `register` or `set_fact`.
-    fn names_result(&self, expression: &Node) -> bool {
-        let (source, variables) =
-            (condition_source(expression), self.run.fleet.host_variables(self.host));
-        let results = read(&variables.set);
-        source
-            .split(|c: char| !c.is_alphanumeric() && c != '_')
-            .any(|name| results.contains_key(name))
+    /// Shows a skipped program to the reviewer, because nobody can tell what it destroys.
+    fn list_skipped_program(&self, scope: &HostScope, change: Change) {
+        if !self.run.mode.will_be_applied() {
+            return;
+        }
+        let action =
+            UnreportedChange { change, unknown: true, delegate: changed_delegate(self, scope) };
+        let outcome = TaskOutcome {
+            hidden: scope.hidden,
+            unreported: vec![action],
+            ..TaskOutcome::skipped(None)
+        };
+        for UnreportedChange { change, delegate, .. } in outcome.redacted_unreported() {
+            let (task, host) = (self.task_info.clone(), self.host.to_owned());
+            self.run.observer.notice(&Notice::SkippedProgram { task, host, delegate, change });
+        }
     }
 
     /// Begins the call that the task would make. The condition may exist to prevent an error, which
     /// therefore only leaves the call unknown.
     fn describe_call(&self, scope: &HostScope, module: &str) {
-        let Ok(args) = render_arguments(self, scope) else { return };
+        let args = if self.runs_program() {
+            Ok(render_known_arguments(self, scope))
+        } else {
+            render_arguments(self, scope)
+        };
+        let Ok(args) = args else { return };
         let mut args = with_secrets_marked(module, args, scope.hidden);
         self.run.host_secrets.mark_known_secrets(self.host, &mut args);
         self.begin_call(scope, module, &args);
         content::mark_unknown_in_call(module);
+        if self.runs_program() {
+            self.list_skipped_program(scope, placeholder::change(self, scope, module, &args));
+        }
         if content::may_send_content(module)
             && let Ok(content::ModuleCall::Ready { args, display, .. }) =
                 content::prepare(self, scope, module, args)

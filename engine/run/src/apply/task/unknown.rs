@@ -226,9 +226,12 @@ pub(crate) async fn plan_possibly_included_task(
         TaskContext { started, uncertain_include: Some(uncertain_include.clone()), ..base_ctx };
     inspect::begin_task(&ctx, step, Reachability::Possible("it may or may not be included"));
     offline::examine_task(&ctx);
-    // The task's own condition may rule it out.
-    if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope), Ok((Condition::False, _)))
-    {
+    // The task's own condition may rule it out, for every item.
+    let scope = match task.looped {
+        Some(_) => ctx.scope_with_unknown_item("the loop's items"),
+        None => ctx.scope.clone(),
+    };
+    if matches!(ctx.evaluate_conditions(&ctx.inherited.when, &scope), Ok((Condition::False, _))) {
         return ctx.mark_variables_unknown(ctx.possibly_registered().collect());
     }
     if step.is_include() {

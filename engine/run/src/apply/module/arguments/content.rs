@@ -390,9 +390,8 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
         }
         display.placeholder_cause = Some(cause.into());
         rendered = text.to_string().into();
-        if is_public_content(ctx, scope, &args, &text) {
-            calls::update(|call| call.set_partial_template(text));
-        }
+        let is_public = is_public_content(ctx, scope, &args, &text);
+        calls::update(|call| call.set_partial_template(text, is_public));
     } else if rendered.has_secret() {
         display.redacted = if_redacted(partial_text);
     }
