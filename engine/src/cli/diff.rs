@@ -3,30 +3,42 @@
 //! The revisions are untrusted, so this process never parses them. It copies each to a temporary
 //! directory, has it evaluated by a sandboxed child process, and compares the results.
 
+mod access;
+mod accounting;
+mod base;
 mod comparison;
 mod evaluation;
 mod git;
+mod mistakes;
+mod outcome;
 mod request;
 mod sandbox;
+mod scope;
+mod survey;
 mod tree;
+mod workspace;
 
 use super::exit::CommandResult;
-use super::plan::OutputOptions;
+use super::plan::{Format, OutputOptions};
 use super::rules::{EXIT_REJECTED, RuleOptions};
 use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
+use clap::ValueEnum;
 pub(super) use comparison::Revisions;
 pub(super) use evaluation::evaluate;
 use host::ledger::Commit;
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_PENDING, Kind};
 use language::vault::{PasswordSource, VaultPassword};
+use outcome::Outcome;
 use plan::annotations::{self, Annotations};
 use plan::saved::{Commits, Extras, PlanOptions, SavedPlan};
+use report::plan::text::Style;
 pub(super) use request::EvaluationRequest;
 use run::declarations::Snapshot;
 use std::collections::HashSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use survey::Discovery;
 use terminal::escape;
 use terminal::output::eprint;
 use terminal::paint::Paint;
@@ -37,11 +49,14 @@ const FORMAT: &str = "engine-diff";
 /// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
 Examples:
-  engine diff -i hosts.yaml --base origin/main     Show what this branch changes
+  engine diff                                      Show what this branch changes
+  engine diff -i hosts.yaml --base v2 web.yaml     Compare one playbook with a revision
   engine plan -i hosts.yaml --record facts.json    Record facts, in a job that may reach the hosts
-  engine diff -i hosts.yaml --base origin/main --snapshot facts.json --format markdown";
+  engine diff --snapshot facts.json --report markdown=diff.md --report html=diff.html";
 
 /// Show how the work tree changes what a git revision declares, without contacting any host.
+///
+/// Without arguments, finds the base revision, the inventories and the affected playbooks.
 ///
 /// Safe to run on an untrusted branch: nothing that the project names is executed or fetched, and it
 /// cannot read environment variables or files outside the repository. What depends on those, on
@@ -50,10 +65,16 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Diff {
-    /// Git revision to compare the work tree with
+    /// Git revision to compare the work tree with [default: where the branch left the default branch]
     #[arg(long, value_name = "REVISION")]
-    base: String,
-    /// Take facts and the results of read-only tasks from a file that `engine plan --record` wrote
+    base: Option<String>,
+    /// Find the inventories and the affected playbooks, even if there is a `site.yaml` (the default without `--base`)
+    #[arg(long, conflicts_with = "playbooks")]
+    affected: bool,
+    /// Also write the report to a file, such as `markdown=diff.md` (repeatable)
+    #[arg(long, value_name = "FORMAT=FILE", value_parser = parse_report)]
+    report: Vec<(Format, PathBuf)>,
+    /// Take facts and the results of read-only tasks from a file that `engine plan --record` or `engine snapshot` wrote
     #[arg(long, value_name = "FILE")]
     snapshot: Option<PathBuf>,
     /// Exit with code 2 if the revisions differ, and 0 if they do not
@@ -72,9 +93,35 @@ pub(super) struct Diff {
     rules: RuleOptions,
 }
 
+fn parse_report(text: &str) -> Result<(Format, PathBuf), &'static str> {
+    let (format, path) = text
+        .split_once('=')
+        .filter(|(_, path)| !path.is_empty())
+        .ok_or("expected `FORMAT=FILE`")?;
+    let format = Format::from_str(format, false)
+        .map_err(|_| "the format must be text, json, markdown, junit or html")?;
+    Ok((format, path.into()))
+}
+
+/// Writes a report. Refuses to follow a link in the repository, which could lead anywhere.
+fn write_report(path: &Path, repository: &Path, text: &str) -> std::io::Result<()> {
+    let absolute = std::path::absolute(path)?;
+    let is_branch_link = |path: &Path| {
+        path.is_symlink()
+            && path
+                .parent()
+                .and_then(|parent| parent.canonicalize().ok())
+                .is_some_and(|parent| parent.starts_with(repository))
+    };
+    if absolute.ancestors().any(is_branch_link) {
+        return Err(std::io::Error::other("its path has a link that the branch may have changed"));
+    }
+    std::fs::write(path, text)
+}
+
 impl Diff {
     pub(super) fn run(&self) -> CommandResult {
-        let revisions = Revisions::find(&self.base)?;
+        let revisions = Revisions::find_or_discover(self.base.as_deref())?;
         let snapshot = self.snapshot.as_deref().map(Snapshot::read).transpose()?;
         if let Some(snapshot) = &snapshot {
             eprint(&format!(
@@ -83,14 +130,20 @@ impl Diff {
             ));
         }
         let secrets = self.read_passwords(revisions.root())?;
-        let request = EvaluationRequest::new(
+        let mut request = EvaluationRequest::new(
             &self.hosts,
             &self.playbook,
             &ConnectionOptions::default(),
             &secrets,
         );
-        let (comparison, project) = revisions.compare(request, snapshot.as_ref(), true)?;
-        let has_differences = comparison.has_differences();
+        request.discovery = if self.affected || self.base.is_none() {
+            Discovery::Always
+        } else {
+            Discovery::WithoutDefaults
+        };
+        let Outcome { comparison, base, project, review, has_differences, is_unusable } =
+            revisions.compare(request, snapshot.as_ref(), true)?;
+        let has_new_mistakes = !review.new_problems.is_empty();
         let command = PlanOptions {
             inventory: project.sources,
             playbooks: project.playbooks,
@@ -106,14 +159,15 @@ impl Diff {
         // `git status` may run filters, so the work tree is known to be dirty only if it differs from
         // its own commit.
         let commit = revisions.head().map(|id| {
-            let is_dirty = has_differences && id == revisions.base().commit;
+            let is_dirty = !review.files.is_empty() && id == base.commit;
             Commit::new(id, is_dirty.then_some(true))
         });
         let extras =
             Extras { commits: Commits { commit, last_applied: Vec::new() }, ..Extras::default() };
         let mut annotations = Annotations::default();
         annotations.is_diff = true;
-        annotations.base = Some(revisions.base());
+        annotations.base = Some(base);
+        annotations.review = Some(review);
         annotations.snapshot = snapshot.map(|snapshot| {
             annotations::Snapshot::new(snapshot.recorded_at().to_owned(), snapshot.age_seconds())
         });
@@ -137,9 +191,23 @@ impl Diff {
             }
         }
         self.show.print(&saved, &extras, &annotations, self.diff, || None);
-        Ok(if annotations.is_rejected() {
+        let mut style = Style::stdout(self.diff);
+        style.paint.colour = false;
+        for (format, path) in &self.report {
+            let text =
+                self.show
+                    .with_format(*format)
+                    .render(&saved, &extras, &annotations, style, || None);
+            write_report(path, revisions.root(), &text).map_err(|error| {
+                let summary = format!("cannot write the report `{}`", path.display());
+                vec![Diagnostic::new(Kind::System, summary).note(error.to_string())]
+            })?;
+        }
+        Ok(if is_unusable {
+            EXIT_INPUT
+        } else if annotations.is_rejected() {
             EXIT_REJECTED
-        } else if saved.totals.failed > 0 {
+        } else if saved.totals.failed > 0 || has_new_mistakes {
             EXIT_FAILED
         } else if self.detailed_exitcode && has_differences {
             EXIT_PENDING

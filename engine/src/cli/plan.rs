@@ -92,7 +92,7 @@ pub(super) struct OutputOptions {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-enum Format {
+pub(super) enum Format {
     /// Human-readable text
     Text,
     /// JSON, in the same format that `--out` saves
@@ -121,19 +121,35 @@ impl OutputOptions {
         verbose: bool,
         graph: impl FnOnce() -> Option<String>,
     ) {
+        print(&self.render(saved, extras, annotations, Style::stdout(verbose), graph));
+    }
+
+    pub(super) fn with_format(&self, format: Format) -> OutputOptions {
+        OutputOptions { format, ..*self }
+    }
+
+    /// Returns what `print` prints, with `style` for the text format.
+    pub(super) fn render(
+        &self,
+        saved: &SavedPlan,
+        extras: &Extras,
+        annotations: &Annotations,
+        style: Style,
+        graph: impl FnOnce() -> Option<String>,
+    ) -> String {
         let (unreported, host_count) =
             (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
         let overview = Overview::new(saved, extras, annotations);
-        print(&match self.format {
+        match self.format {
             Format::Text => {
                 let undo = annotations.undo.as_ref();
                 undo.map(undo::format_heading).unwrap_or_default()
-                    + &text::render_overview(&overview, Style::stdout(verbose))
+                    + &text::render_overview(&overview, style)
                     + &undo.map(undo::format_summary).unwrap_or_default()
                     + &format_commit_line(extras)
-                    + &unreported::render_text(unreported, host_count, Paint::stdout())
+                    + &unreported::render_text(unreported, host_count, style.paint)
                     + &format_allowance(annotations)
-                    + &text::render_verdicts(&annotations.verdicts, Paint::stdout())
+                    + &text::render_verdicts(&annotations.verdicts, style.paint)
             }
             Format::Json => saved.to_annotated_json(extras, annotations),
             Format::Junit => junit::render_overview(&overview),
@@ -148,7 +164,7 @@ impl OutputOptions {
                 };
                 page.render_overview(&overview)
             }
-        });
+        }
     }
 }
 
@@ -243,8 +259,8 @@ impl Plan {
                 );
                 // The plan is valid without the comparison, and all its changes are still shown.
                 match revisions.compare(request, snapshot.as_ref(), false) {
-                    Ok((comparison, _)) => {
-                        comparison.mark_drift(&saved.plan, &mut annotations);
+                    Ok(outcome) => {
+                        outcome.comparison.mark_drift(&saved.plan, &mut annotations);
                         annotations.base = Some(revisions.base());
                     }
                     Err(errors) => warn_drift_is_not_separated(errors),

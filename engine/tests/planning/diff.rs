@@ -1,9 +1,12 @@
 //! `engine diff`: what it reports for two revisions.
 
+mod accounting;
+mod discovery;
 mod handlers;
 mod imported_snapshots;
 mod resources;
 mod safety;
+mod settings;
 mod snapshots;
 mod unknowns;
 
@@ -75,6 +78,11 @@ fn playbook(tasks: &str) -> String {
 fn run_json(project: &Project, code: i32, arguments: &str) -> Value {
     let text = project.run(code, &format!("{arguments} --format json"));
     serde_json::from_str(&text[text.find("{\n  \"format\"").expect(&text)..]).unwrap()
+}
+
+/// Replaces the commit IDs in a report.
+fn stable(report: &str) -> String {
+    regex::Regex::new(r"\b[0-9a-f]{7,40}\b").unwrap().replace_all(report, "COMMIT").into_owned()
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {

@@ -1,30 +1,42 @@
-//! The child process that evaluates one revision in the sandbox.
+//! The child process that evaluates one revision, or surveys both, in the sandbox.
 
 use super::request::{EvaluationRequest, ProjectSummary};
 use super::sandbox;
+use super::workspace::write_summary;
 use crate::cli::exit::CommandResult;
 use crate::cli::rules::InventoryRules;
 use crate::cli::setup::session::{Session, runtime};
 use inventory::SubstituteHosts;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::locks::lock;
+use language::unstable::offline;
 use plan::event::{Event, Observer};
 use run::declarations::{Collector, Snapshot};
 use std::collections::HashSet;
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::os::fd::AsFd;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use terminal::output::eprint;
 
-/// Prints each warning once, and ignores all other events.
+/// Prints each warning once, and notes whether a play has started.
 #[derive(Default)]
-struct WarningPrinter(Mutex<HashSet<String>>);
+struct RunObserver {
+    /// False for discovered playbooks, whose many warnings the user has not asked for.
+    prints_warnings: bool,
+    printed: Mutex<HashSet<String>>,
+    has_plays: AtomicBool,
+}
 
-impl Observer for WarningPrinter {
+impl Observer for RunObserver {
     fn observe(&self, event: &Event) {
+        if matches!(event, Event::PlayStarted { .. }) {
+            self.has_plays.store(true, Ordering::Relaxed);
+        }
         if let Event::Warning { text, problem: Some(problem) } = event
-            && lock(&self.0).insert(text.clone())
+            && self.prints_warnings
+            && lock(&self.printed).insert(text.clone())
         {
             eprint(&problem.render_warning(false));
         }
@@ -42,13 +54,20 @@ fn pipe_error(error: impl Into<io::Error>) -> Vec<Diagnostic> {
 }
 
 /// Reads an [`EvaluationRequest`] from standard input, evaluates the project in the working
-/// directory, and writes a [`ProjectSummary`] and the declarations to standard output.
+/// directory, and writes the declarations and a [`ProjectSummary`] to standard output.
 pub(in crate::cli) fn evaluate() -> CommandResult {
-    let request: EvaluationRequest =
+    let mut request: EvaluationRequest =
         serde_json::from_reader(io::stdin().lock()).map_err(pipe_error)?;
     let mut out = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(pipe_error)?);
+    let declarations = out.try_clone().map_err(pipe_error)?;
     let snapshot = request.snapshot.as_deref().map(Snapshot::read).transpose()?;
     sandbox::enter(&request.readable)?;
+    if let Some(survey) = &request.survey {
+        write_summary(&mut out, &survey.survey()).map_err(pipe_error)?;
+        return Ok(EXIT_DONE);
+    }
+    offline::set_bundled_collection_paths(request.bundled_collections.clone());
+    offline::set_checkout(request.checkout.0.clone(), request.checkout.1.clone());
 
     let mut stand_ins = SubstituteHosts::default();
     stand_ins.groups.clone_from(&request.group_names);
@@ -56,28 +75,51 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
         stand_ins.recorded.push((name.to_owned(), source.to_owned(), groups.to_vec()));
     }
     stand_ins.install();
+    let targets = std::mem::take(&mut request.targets);
     let (hosts, playbook, connection) = request.into_options();
-    let mut session = Session::open(&hosts, &playbook, &connection, false)?;
-    let summary = serde_json::to_string(&summarize(&session)).map_err(pipe_error)?;
-    out.write_all(format!("{summary}\n").as_bytes()).map_err(pipe_error)?;
-    let collector = Arc::new(Collector::new(Box::new(out), snapshot));
-    let run = session.new_offline_run(collector.clone(), Arc::new(WarningPrinter::default()))?;
-    runtime()?.block_on(run.run_playbooks(&session.playbooks))?;
-    if let Some(error) = run.unmatched_start_at_error() {
+    let session = Session::open(&hosts, &playbook, &connection, false)?;
+    let mut summary = summarize(&session);
+    let collector = Arc::new(Collector::new(Box::new(declarations), snapshot));
+    let observer =
+        Arc::new(RunObserver { prints_warnings: targets.is_empty(), ..RunObserver::default() });
+    let runtime = runtime()?;
+    let mut evaluate = |mut session: Session| -> Result<_, Vec<Diagnostic>> {
+        let run = session.new_offline_run(collector.clone(), observer.clone())?;
+        if let Err(errors) = runtime.block_on(run.run_playbooks(&session.playbooks)) {
+            errors.into_iter().for_each(offline::record_mistake);
+            summary.stopped.extend(session.playbooks);
+        }
+        Ok(run.unmatched_start_at_error())
+    };
+    for target in &targets {
+        let mut session = session.clone();
+        session.playbooks = vec![target.playbook.clone()];
+        if let Some(affected) = target.hosts.as_ref().filter(|_| hosts.limit.is_none()) {
+            session.limit_to(affected);
+        }
+        evaluate(session)?;
+    }
+    if targets.is_empty()
+        && let Some(error) = evaluate(session)?
+    {
         return Err(vec![error]);
     }
     collector.finish().map_err(pipe_error)?;
+    summary.findings = offline::findings();
+    summary.has_plays = observer.has_plays.load(Ordering::Relaxed);
+    write_summary(&mut out, &summary).map_err(pipe_error)?;
     Ok(EXIT_DONE)
 }
 
 /// Returns a revision's inventory sources, playbooks, groups and protected resources.
 fn summarize(session: &Session) -> ProjectSummary {
     let (inventory, _) = session.inventory_and_limit();
-    let mut rules = InventoryRules::for_session(session);
+    // Playbooks in the same directory have the same variable files.
+    let (mut playbooks, mut directories) = (session.playbooks.clone(), HashSet::new());
+    playbooks.retain(|path| directories.insert(path.with_file_name("")));
+    let mut rules = InventoryRules::new(inventory, &playbooks);
     let protection = |host: &String| match rules.for_host(host) {
-        Ok(host_rules) => {
-            (!host_rules.protection.is_empty()).then(|| (host.clone(), Ok(host_rules.protection)))
-        }
+        Ok(host_rules) => Some((host.clone(), Ok(host_rules.protection))),
         Err(errors) => errors.into_iter().next().map(|error| (host.clone(), Err(error.summary))),
     };
     let groups = inventory.groups.keys().filter(|group| *group != "all");
@@ -86,5 +128,6 @@ fn summarize(session: &Session) -> ProjectSummary {
         playbooks: session.playbooks.clone(),
         groups: groups.map(|group| (group.clone(), inventory.hosts_of(group))).collect(),
         protections: inventory.hosts.keys().filter_map(protection).collect(),
+        ..ProjectSummary::default()
     }
 }

@@ -5,16 +5,17 @@ use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 const EXECUTABLE_MODE: &str = "100755";
 const LINK_MODE: &str = "120000";
 const SUBMODULE_MODE: &str = "160000";
 
-/// How the stored content of a file starts if a filter provides the real one: Git LFS and git-crypt.
-const FILTERED_PREFIXES: [&[u8]; 2] = [b"version https://git-lfs", b"\0GITCRYPT\0"];
+/// How the stored content of a file starts if a filter provides the real one.
+const LFS_PREFIX: &[u8] = b"version https://git-lfs";
+const GIT_CRYPT_PREFIX: &[u8] = b"\0GITCRYPT\0";
 
 /// A git work tree.
 pub(super) struct Repository {
@@ -67,6 +68,27 @@ impl Repository {
         Ok(String::from_utf8_lossy(&id).trim().to_owned())
     }
 
+    /// Returns the short name of the branch that a reference leads to, if it exists.
+    pub(super) fn branch_name(&self, reference: &str) -> Option<String> {
+        let name = self.run_git(&["rev-parse", "--verify", "--abbrev-ref", reference]).ok()?;
+        Some(String::from_utf8_lossy(&name).trim().to_owned()).filter(|name| !name.is_empty())
+    }
+
+    /// Returns the ID of the newest common ancestor of `HEAD` and a commit.
+    pub(super) fn merge_base(&self, commit: &str) -> io::Result<String> {
+        let id = self.run_git(&["merge-base", "HEAD", commit])?;
+        Ok(String::from_utf8_lossy(&id).trim().to_owned())
+    }
+
+    /// Returns true if `HEAD` has a parent, even one that a shallow clone lacks.
+    pub(super) fn has_parent(&self) -> io::Result<bool> {
+        let commit = self.run_git(&["cat-file", "commit", "HEAD"])?;
+        Ok(commit
+            .split(|byte| *byte == b'\n')
+            .nth(1)
+            .is_some_and(|line| line.starts_with(b"parent ")))
+    }
+
     /// Runs a git command that lists files, and parses its output. `object_column` is the index of
     /// the column with the object ID.
     fn entries(&self, arguments: &[&str], object_column: usize) -> io::Result<Vec<Entry>> {
@@ -110,6 +132,7 @@ impl Repository {
         prefix: &Path,
         tree: &mut RevisionTree,
     ) -> io::Result<()> {
+        let mut objects = ObjectReader::start(self)?;
         for Entry { mode, object, path } in self.index_entries()? {
             let (source, target) = (self.root.join(&path), prefix.join(&path));
             // A file that has been deleted is not part of the revision.
@@ -123,42 +146,61 @@ impl Repository {
                 tree.add_link(&target, source.read_link()?);
             } else if metadata.is_file() {
                 let is_executable = metadata.permissions().mode() & 0o100 != 0;
-                tree.add_file(&target, &std::fs::read(source)?, is_executable)?;
+                let mut content = std::fs::read(source)?;
+                let mut id = object_id(&content)?;
+                // In an unlocked checkout, the file holds secrets that no report may show.
+                if id != object
+                    && !content.starts_with(GIT_CRYPT_PREFIX)
+                    && let Ok(staged) = objects.read(&object, &path)
+                    && staged.starts_with(GIT_CRYPT_PREFIX)
+                {
+                    content = staged;
+                    content.extend(self.is_touched(&path, &metadata)?.then_some(0));
+                    id = object_id(&content)?;
+                }
+                tree.add_file(&target, &content, &id, is_executable)?;
             }
         }
-        Ok(())
+        objects.finish()
     }
 
-    /// Writes the files of a commit to `prefix` in `tree`.
+    /// Returns true if a file has been written since it was staged. `git status` would run its filter.
+    fn is_touched(&self, path: &Path, metadata: &std::fs::Metadata) -> io::Result<bool> {
+        let entry = self.run_git(&[
+            "--literal-pathspecs",
+            "ls-files",
+            "--debug",
+            "--",
+            &path.to_string_lossy(),
+        ])?;
+        let time = format!("mtime: {}:{}", metadata.mtime(), metadata.mtime_nsec());
+        Ok(!String::from_utf8_lossy(&entry).lines().any(|line| line.trim() == time))
+    }
+
+    /// Writes the files of a commit to `prefix` in `tree`. Those that `head` has too are shared.
     pub(super) fn export_commit(
         &self,
         commit: &str,
         prefix: &Path,
+        head: &RevisionTree,
         tree: &mut RevisionTree,
     ) -> io::Result<()> {
         let entries = self.entries(&["ls-tree", "-r", "-z", "--full-tree", commit], 2)?;
         let staged: HashMap<PathBuf, String> =
             self.index_entries()?.into_iter().map(|entry| (entry.path, entry.object)).collect();
-        let mut git = self.git();
-        let mut child = git
-            .args(["cat-file", "--batch"])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()?;
-        let (mut requests, responses) = child
-            .stdin
-            .take()
-            .zip(child.stdout.take())
-            .ok_or_else(|| io::Error::other("git has no pipes"))?;
-        let mut responses = BufReader::new(responses);
+        let mut objects = ObjectReader::start(self)?;
         for Entry { mode, object, path } in entries {
             let target = prefix.join(&path);
             if mode == SUBMODULE_MODE {
-                self.export_submodule(&path, &object, &target, tree)?;
+                self.export_submodule(&path, &object, &target, head, tree)?;
                 continue;
             }
-            requests.write_all(format!("{object}\n").as_bytes())?;
-            let mut content = read_object(&mut responses, &path)?;
+            if mode != LINK_MODE
+                && tree.share_file(head, &target, &object, mode == EXECUTABLE_MODE)?
+            {
+                continue;
+            }
+            let mut content = objects.read(&object, &path)?;
             if mode == LINK_MODE {
                 tree.add_link(&target, OsStr::from_bytes(&content).into());
                 continue;
@@ -166,10 +208,9 @@ impl Repository {
             if staged.get(&path) == Some(&object) {
                 content = as_checked_out(content, &self.root.join(&path));
             }
-            tree.add_file(&target, &content, mode == EXECUTABLE_MODE)?;
+            tree.add_file(&target, &content, &object_id(&content)?, mode == EXECUTABLE_MODE)?;
         }
-        drop(requests);
-        child.wait().map(drop)
+        objects.finish()
     }
 
     /// Writes a submodule's files at `commit` to `target` in `tree`. If the clone lacks that
@@ -179,17 +220,55 @@ impl Repository {
         path: &Path,
         commit: &str,
         target: &Path,
+        head: &RevisionTree,
         tree: &mut RevisionTree,
     ) -> io::Result<()> {
         match self.submodule(path) {
             Some(submodule) if submodule.resolve(commit).is_ok() => {
-                submodule.export_commit(commit, target, tree)
+                submodule.export_commit(commit, target, head, tree)
             }
             other => {
                 tree.add_missing_submodule(target, commit);
                 other.map_or(Ok(()), |submodule| submodule.export_work_tree(target, tree))
             }
         }
+    }
+}
+
+/// Returns the ID that git gives a file's content, unless the repository uses SHA-256.
+fn object_id(content: &[u8]) -> io::Result<String> {
+    let header = format!("blob {}\0", content.len());
+    Ok(formats::digest::compute(header.as_bytes().chain(content), &["sha1"])?.concat())
+}
+
+/// A running `git cat-file --batch`.
+struct ObjectReader {
+    child: Child,
+    requests: ChildStdin,
+    responses: BufReader<ChildStdout>,
+}
+
+impl ObjectReader {
+    fn start(repository: &Repository) -> io::Result<ObjectReader> {
+        let mut git = repository.git();
+        let mut child = git
+            .args(["cat-file", "--batch"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()?;
+        let pipes = child.stdin.take().zip(child.stdout.take());
+        let (requests, responses) = pipes.ok_or_else(|| io::Error::other("git has no pipes"))?;
+        Ok(ObjectReader { child, requests, responses: BufReader::new(responses) })
+    }
+
+    fn read(&mut self, object: &str, path: &Path) -> io::Result<Vec<u8>> {
+        self.requests.write_all(format!("{object}\n").as_bytes())?;
+        read_object(&mut self.responses, path)
+    }
+
+    fn finish(mut self) -> io::Result<()> {
+        drop(self.requests);
+        self.child.wait().map(drop)
     }
 }
 
@@ -210,7 +289,7 @@ fn read_object(responses: &mut impl BufRead, path: &Path) -> io::Result<Vec<u8>>
     Ok(content)
 }
 
-/// Returns the work tree's copy of a file if it differs from `blob` only because of a git filter or
+/// Returns the work tree's copy of a file if it differs from `blob` only because of Git LFS or
 /// converted line endings. Otherwise returns `blob`.
 fn as_checked_out(blob: Vec<u8>, path: &Path) -> Vec<u8> {
     let may_differ = |found: std::fs::Metadata| found.is_file() && found.len() != blob.len() as u64;
@@ -218,7 +297,7 @@ fn as_checked_out(blob: Vec<u8>, path: &Path) -> Vec<u8> {
         return blob;
     }
     let Ok(work_tree_content) = std::fs::read(path) else { return blob };
-    let is_filtered = FILTERED_PREFIXES.iter().any(|prefix| blob.starts_with(prefix));
+    let is_filtered = blob.starts_with(LFS_PREFIX);
     if is_filtered || work_tree_content.iter().filter(|byte| **byte != b'\r').eq(&blob) {
         work_tree_content
     } else {

@@ -1,18 +1,19 @@
 //! What the process that evaluates a revision receives from its parent, and returns to it.
 
+use super::survey::{Discovery, SurveyRequest, Target};
 use crate::cli::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, VaultOptions,
 };
 use indexmap::IndexMap;
+use language::unstable::offline::{self, Findings};
 use language::vault::VaultPassword;
 use protocol::protection::Protection;
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
 use std::path::PathBuf;
 
 /// The options with which both revisions are evaluated. It is sent on standard input, because it may
 /// contain passwords.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(in crate::cli) struct EvaluationRequest {
     pub(super) inventory: Vec<String>,
     pub(super) limit: Option<String>,
@@ -33,6 +34,15 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) readable: Vec<PathBuf>,
     /// The groups that a dynamic inventory may have hosts in.
     pub(super) group_names: Vec<String>,
+    /// The collections that came with an installation of Ansible.
+    pub(super) bundled_collections: Vec<PathBuf>,
+    /// The roots of the real work tree and of its copy.
+    pub(super) checkout: (PathBuf, PathBuf),
+    pub(super) discovery: Discovery,
+    /// If not empty, each playbook is evaluated in a run of its own.
+    pub(super) targets: Vec<Target>,
+    /// If set, the process surveys both revisions instead of evaluating one.
+    pub(super) survey: Option<SurveyRequest>,
 }
 
 impl EvaluationRequest {
@@ -63,6 +73,11 @@ impl EvaluationRequest {
             snapshot: None,
             readable: Vec::new(),
             group_names: Vec::new(),
+            bundled_collections: offline::bundled_collection_paths(),
+            checkout: Default::default(),
+            discovery: Discovery::Never,
+            targets: Vec::new(),
+            survey: None,
         }
     }
 
@@ -96,13 +111,25 @@ impl EvaluationRequest {
     }
 }
 
-/// What reports and rules need to know about a revision. It precedes the declarations, on one line.
+/// What reports and rules need to know about a revision. It follows the declarations.
 #[derive(Default, Serialize, Deserialize)]
-pub(in crate::cli) struct ProjectSummary {
+pub(super) struct ProjectSummary {
     pub(super) sources: Vec<String>,
     pub(super) playbooks: Vec<PathBuf>,
     /// The hosts of each group except `all`.
     pub(super) groups: IndexMap<String, Vec<String>>,
-    /// What is protected on each host that has any protection, or why that cannot be read.
-    pub(super) protections: HashMap<String, Result<Protection, String>>,
+    /// What is protected on each host, or why that cannot be read.
+    pub(super) protections: IndexMap<String, Result<Protection, String>>,
+    pub(super) findings: Findings,
+    /// The playbooks whose run has ended with an error.
+    pub(super) stopped: Vec<PathBuf>,
+    /// True if a play has started on any host.
+    pub(super) has_plays: bool,
+}
+
+impl ProjectSummary {
+    /// Returns true if there are mistakes, and nothing has been evaluated.
+    pub(super) fn is_unusable(&self) -> bool {
+        !self.has_plays && !self.findings.mistakes.is_empty()
+    }
 }

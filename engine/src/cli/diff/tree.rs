@@ -1,14 +1,15 @@
 //! A copy of a revision's files in a temporary directory.
 
 use formats::digest;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt, symlink};
 use std::path::{Component, Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 /// A file that may affect hosts in a way that evaluating the project does not show.
+#[derive(Clone)]
 pub(super) struct OpaqueFile {
     /// What it is, as a noun.
     pub(super) kind: &'static str,
@@ -19,6 +20,10 @@ pub(super) struct OpaqueFile {
 /// The copy of a revision.
 pub(super) struct RevisionTree {
     pub(super) root: PathBuf,
+    /// A string that identifies each file's content and type.
+    versions: BTreeMap<PathBuf, String>,
+    /// The directories that have been created.
+    directories: HashSet<PathBuf>,
     /// Links are created last, so that no file is written through one.
     links: Vec<(PathBuf, PathBuf)>,
     opaque: BTreeMap<PathBuf, OpaqueFile>,
@@ -30,6 +35,8 @@ impl RevisionTree {
     pub(super) fn new(root: PathBuf) -> RevisionTree {
         RevisionTree {
             root,
+            versions: BTreeMap::new(),
+            directories: HashSet::new(),
             links: Vec::new(),
             opaque: BTreeMap::new(),
             group_names: BTreeSet::new(),
@@ -37,29 +44,41 @@ impl RevisionTree {
     }
 
     /// Creates the directories above a path in the tree, and returns the whole path.
-    fn create_parents(&self, path: &Path) -> io::Result<PathBuf> {
+    fn create_parents(&mut self, path: &Path) -> io::Result<PathBuf> {
         let is_plain = path.components().all(|part| matches!(part, Component::Normal(_)));
+        let directory = path.parent().unwrap_or(path);
+        if is_plain && self.directories.contains(directory) {
+            return Ok(self.root.join(path));
+        }
         if !is_plain
             || path.ancestors().skip(1).any(|ancestor| self.root.join(ancestor).is_symlink())
         {
             return Err(io::Error::other(format!("the path `{}` is not valid", path.display())));
         }
         let full_path = self.root.join(path);
-        fs::create_dir_all(full_path.parent().unwrap_or(&self.root))?;
+        // Under a lax umask, `ansible.cfg` would be ignored for being in a world-writable directory.
+        fs::DirBuilder::new()
+            .recursive(true)
+            .mode(0o755)
+            .create(full_path.parent().unwrap_or(&self.root))?;
+        self.directories.insert(directory.to_owned());
         Ok(full_path)
     }
 
     /// Writes a file. Its mode and time do not depend on the revision, because templates can use them.
+    /// `object` is the git object ID of the content.
     pub(super) fn add_file(
         &mut self,
         path: &Path,
         content: &[u8],
+        object: &str,
         is_executable: bool,
     ) -> io::Result<()> {
         let mut file = File::create_new(self.create_parents(path)?)?;
         file.write_all(content)?;
         file.set_permissions(Permissions::from_mode(if is_executable { 0o755 } else { 0o644 }))?;
         file.set_modified(UNIX_EPOCH)?;
+        self.versions.insert(path.to_owned(), file_version(object, is_executable));
         let is_yaml =
             path.extension().is_some_and(|extension| extension == "yml" || extension == "yaml");
         let yaml = if is_yaml { String::from_utf8_lossy(content) } else { "".into() };
@@ -68,6 +87,38 @@ impl RevisionTree {
             self.add_opaque(path, kind, why, content);
         }
         Ok(())
+    }
+
+    /// Hard-links the file of another tree if it is this git object. Returns false if it is not.
+    pub(super) fn share_file(
+        &mut self,
+        other: &RevisionTree,
+        path: &Path,
+        object: &str,
+        is_executable: bool,
+    ) -> io::Result<bool> {
+        let version = file_version(object, is_executable);
+        // Some file systems have no hard links.
+        let is_shared = other.versions.get(path) == Some(&version)
+            && fs::hard_link(other.root.join(path), self.create_parents(path)?).is_ok();
+        if is_shared {
+            self.versions.insert(path.to_owned(), version);
+            self.opaque.extend(other.opaque.get(path).map(|file| (path.to_owned(), file.clone())));
+        }
+        Ok(is_shared)
+    }
+
+    /// Returns the paths of the files, with anything that is not UTF-8 replaced.
+    pub(super) fn files(&self) -> Vec<PathBuf> {
+        self.versions.keys().map(|path| path.to_string_lossy().into_owned().into()).collect()
+    }
+
+    /// Returns the files that have been added, changed or removed since `base`, as `files` names them.
+    pub(super) fn changed_files(&self, base: &RevisionTree) -> Vec<PathBuf> {
+        let paths = self.versions.keys().chain(base.versions.keys());
+        let changed: BTreeSet<_> =
+            paths.filter(|path| self.versions.get(*path) != base.versions.get(*path)).collect();
+        changed.into_iter().map(|path| path.to_string_lossy().into_owned().into()).collect()
     }
 
     /// Records the digest of a file whose effect on hosts a diff cannot evaluate, such as a plugin.
@@ -92,10 +143,12 @@ impl RevisionTree {
             let content = target.as_os_str().as_encoded_bytes();
             self.add_opaque(path, "link", "it points outside the repository", content);
         }
+        self.versions.insert(path.to_owned(), format!("link {}", target.display()));
         self.links.push((path.to_owned(), target));
     }
 
     pub(super) fn add_missing_submodule(&mut self, path: &Path, commit: &str) {
+        self.versions.insert(path.to_owned(), format!("submodule {commit}"));
         self.add_opaque(path, "submodule", "the clone lacks one of its commits", commit.as_bytes());
     }
 
@@ -106,8 +159,10 @@ impl RevisionTree {
         for (path, target) in std::mem::take(&mut self.links) {
             symlink(target, self.create_parents(&path)?)?;
         }
-        for path in shared.iter().filter(|path| self.root.join(path).symlink_metadata().is_err()) {
-            symlink(repository.join(path), self.create_parents(path)?)?;
+        for path in shared {
+            if self.root.join(path).symlink_metadata().is_err() {
+                symlink(repository.join(path), self.create_parents(path)?)?;
+            }
         }
         Ok(())
     }
@@ -128,6 +183,10 @@ impl RevisionTree {
         };
         only_in(base, self).chain(only_in(self, base)).collect()
     }
+}
+
+fn file_version(object: &str, is_executable: bool) -> String {
+    format!("{} {object}", if is_executable { "program" } else { "file" })
 }
 
 /// If a diff cannot evaluate a file's effect on hosts, returns the kind of file and the reason.
@@ -193,4 +252,17 @@ pub(super) fn contains_dependencies(directory: &Path) -> bool {
         || children(directory).iter().any(|child| {
             is_dependency(child) || children(child).iter().any(|inner| is_dependency(inner))
         })
+}
+
+/// Removes `..` without following links, which an untrusted revision could point anywhere.
+pub(super) fn normalize(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for part in path.components() {
+        if part == Component::ParentDir {
+            normal.pop();
+        } else {
+            normal.push(part);
+        }
+    }
+    normal
 }

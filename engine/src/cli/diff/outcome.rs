@@ -1,0 +1,122 @@
+//! Combines the comparisons of all scopes into one report.
+
+use super::accounting::Accounts;
+use super::request::ProjectSummary;
+use super::scope::ComparedScope;
+use super::workspace::HEAD;
+use indexmap::{IndexMap, IndexSet};
+use language::unstable::offline::CauseKind;
+use plan::annotations::Base;
+use plan::review::{self, Review, UnknownCause};
+use run::declarations::Comparison;
+use std::collections::HashSet;
+use std::path::Path;
+
+/// How the work tree differs from its base.
+pub(in crate::cli) struct Outcome {
+    /// The first scope's comparison, with the plans of the others appended.
+    pub(in crate::cli) comparison: Comparison,
+    pub(super) base: Base,
+    pub(super) project: ProjectSummary,
+    pub(super) review: Review,
+    /// True if the revisions differ, or may differ.
+    pub(super) has_differences: bool,
+    /// True if mistakes keep every play on the command line from being evaluated.
+    pub(super) is_unusable: bool,
+}
+
+impl Outcome {
+    pub(super) fn combine(
+        base: Base,
+        checkout: &Path,
+        mut scopes: Vec<ComparedScope<'_>>,
+        accounts: Accounts,
+        is_discovered: bool,
+    ) -> Outcome {
+        qualify_shared_hosts(&mut scopes);
+        let has_differences =
+            accounts.may_differ || scopes.iter().any(|scope| scope.comparison.has_differences());
+        let is_unusable =
+            !is_discovered && scopes.iter().all(|scope| scope.summaries[HEAD].is_unusable());
+        let mut review = Review { files: accounts.files, ..Review::default() };
+        review.scopes.extend(scopes.iter().filter(|_| is_discovered).map(describe_scope));
+        let (mut project, mut causes) = (ProjectSummary::default(), accounts.causes);
+        let (mut new_problems, mut old_problems, mut comparisons) =
+            (IndexSet::new(), IndexSet::new(), Vec::new());
+        for mut scope in scopes {
+            let [_, summary] = scope.summaries;
+            let relative = |path: &Path| path.strip_prefix(checkout).unwrap_or(path).to_owned();
+            project.playbooks.extend(summary.playbooks.iter().map(|path| relative(path)));
+            project.sources.extend(
+                summary.sources.iter().map(|path| relative(Path::new(path)).display().to_string()),
+            );
+            for (group, hosts) in summary.groups {
+                project.groups.entry(group).or_default().extend(hosts);
+            }
+            project.protections.extend(summary.protections);
+            new_problems.extend(scope.new_problems);
+            old_problems.extend(scope.old_problems);
+            causes.extend(scope.causes);
+            review.settings.append(&mut scope.comparison.settings);
+            comparisons.push(scope.comparison);
+        }
+        review.new_problems = new_problems.difference(&old_problems).cloned().collect();
+        review.old_problems = Vec::from_iter(old_problems);
+        let mut inputs: IndexMap<String, IndexSet<String>> = IndexMap::new();
+        for cause in causes.iter().filter(|cause| cause.kind != CauseKind::Mistake) {
+            inputs.entry(cause.kind.remedy().to_owned()).or_default().insert(cause.to_string());
+        }
+        review.causes.extend(
+            inputs
+                .into_iter()
+                .map(|(remedy, inputs)| UnknownCause { inputs: Vec::from_iter(inputs), remedy }),
+        );
+        let comparison = comparisons.into_iter().reduce(|mut all, mut next| {
+            all.plan.plays.append(&mut next.plan.plays);
+            all.plan.left.append(&mut next.plan.left);
+            next.plan.warnings.retain(|warning| !all.plan.warnings.contains(warning));
+            all.plan.warnings.append(&mut next.plan.warnings);
+            all
+        });
+        Outcome {
+            comparison: comparison.unwrap_or_default(),
+            base,
+            project,
+            review,
+            has_differences,
+            is_unusable,
+        }
+    }
+}
+
+/// Keeps hosts apart that have the same name in several inventories.
+fn qualify_shared_hosts(scopes: &mut [ComparedScope<'_>]) {
+    let (mut seen, mut shared) = (HashSet::new(), HashSet::new());
+    for scope in scopes.iter() {
+        let mut hosts: HashSet<&str> = scope.comparison.plan.hosts().into_iter().collect();
+        hosts.extend(scope.summaries[HEAD].protections.keys().map(String::as_str));
+        shared.extend(hosts.into_iter().filter(|host| !seen.insert(*host)).map(str::to_owned));
+    }
+    if !shared.is_empty() {
+        scopes.iter_mut().for_each(|scope| scope.qualify_hosts(&shared));
+    }
+}
+
+fn describe_scope(compared: &ComparedScope<'_>) -> review::Scope {
+    let scope = compared.scope;
+    let playbooks = match &scope.targets {
+        Some(targets) => targets.iter().map(|target| &target.playbook).collect(),
+        None => Vec::from_iter(&compared.summaries[HEAD].playbooks),
+    };
+    let mut inventory = compared.summaries[HEAD].sources.clone();
+    if inventory.is_empty() {
+        inventory
+            .extend(scope.inventory.iter().flatten().next_back().into_iter().flatten().cloned());
+    }
+    review::Scope {
+        directory: scope.directory.display().to_string(),
+        inventory,
+        playbook_count: scope.playbook_count.max(playbooks.len()),
+        playbooks: playbooks.iter().map(|path| path.display().to_string()).collect(),
+    }
+}

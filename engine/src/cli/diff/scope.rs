@@ -1,0 +1,220 @@
+//! Evaluates and compares both revisions of one scope: some playbooks with one inventory.
+
+use super::mistakes;
+use super::request::ProjectSummary;
+use super::survey::{Scope, Survey};
+use super::workspace::{BASE, HEAD, Output, Workspace};
+use indexmap::IndexMap;
+use language::unstable::offline::{Cause, CauseKind, FileUse};
+use plan::review::{Problem, SettingChange};
+use run::declarations::{Comparison, compare};
+use std::collections::{BTreeSet, HashSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// The comparison of a scope.
+pub(super) struct ComparedScope<'a> {
+    pub(super) scope: &'a Scope,
+    pub(super) comparison: Comparison,
+    pub(super) summaries: [ProjectSummary; 2],
+    pub(super) new_problems: Vec<Problem>,
+    pub(super) old_problems: Vec<Problem>,
+    /// What the unknown changes depend on.
+    pub(super) causes: BTreeSet<Cause>,
+    /// The playbooks that could not be evaluated, relative to the repository, each with the reason.
+    pub(super) failures: Vec<(PathBuf, String)>,
+    /// False if the new revision could not even be opened.
+    pub(super) is_opened: bool,
+    /// The warnings and errors that the evaluation has printed.
+    pub(super) messages: String,
+}
+
+impl<'a> ComparedScope<'a> {
+    pub(super) fn new(
+        workspace: &Workspace<'_>,
+        survey: &Survey,
+        scope: &'a Scope,
+        base_name: &str,
+    ) -> io::Result<ComparedScope<'a>> {
+        let mut failures = Vec::new();
+        let [base, head] = evaluate(workspace, scope, &mut failures)?;
+        let (is_opened, is_base_opened) = (head.summary.is_some(), base.summary.is_some());
+        let messages =
+            head.messages + if is_opened && !is_base_opened { &base.messages } else { "" };
+        if !is_opened {
+            base.declarations.set_len(0)?;
+        }
+        let [old, new] =
+            [base.summary.filter(|_| is_opened), head.summary].map(Option::unwrap_or_default);
+        let resolve = |path: &Path| workspace.repository_path(&scope.directory, path);
+        failures.extend(
+            new.stopped.iter().map(|path| (resolve(path), "stops at a mistake".to_owned())),
+        );
+        let (new_mistakes, old_mistakes) =
+            mistakes::partition(&old.findings.mistakes, &new.findings.mistakes);
+
+        let is_unloaded = |file: &&PathBuf| matches!(new.findings.files.get(*file), Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Mistake);
+        let broken_files =
+            new_mistakes.iter().filter_map(|mistake| mistake.file.as_ref()).filter(is_unloaded);
+        let notes: Vec<_> =
+            broken_files.filter_map(|file| survey.files.get(&resolve(file))).collect();
+        let broken: HashSet<&PathBuf> = notes
+            .iter()
+            .flat_map(|note| &note.playbooks)
+            .chain(failures.iter().map(|(path, _)| path))
+            .collect();
+        // The hosts of a broken inventory may be missing from any play.
+        let is_all_broken = notes.iter().any(|note| note.is_inventory);
+        let is_broken = |playbook: &str| {
+            is_all_broken || !broken.is_empty() && broken.contains(&resolve(Path::new(playbook)))
+        };
+        let [copy, checkout] = [workspace.project, workspace.checkout].map(Path::to_string_lossy);
+        let mut comparison =
+            compare(base.declarations, head.declarations, (&copy, &checkout), is_broken)?;
+
+        let cause =
+            |digest| new.findings.causes.get(digest).or_else(|| old.findings.causes.get(digest));
+        let mut causes: BTreeSet<Cause> =
+            comparison.unknown_inputs.iter().filter_map(cause).cloned().collect();
+        let tasks = comparison.plan.plays.iter().flat_map(|play| &play.tasks);
+        let shown: HashSet<(String, String)> = tasks
+            .flat_map(|task| task.hosts.keys().map(|host| (task.place.clone(), host.clone())))
+            .collect();
+        for mut task in new.findings.changed_unevaluated(&old.findings) {
+            task.hosts.retain(|host| !shown.contains(&(task.place.clone(), host.clone())));
+            if task.hosts.is_empty() {
+                continue;
+            }
+            let reason = format!("may run, depending on {}", task.cause);
+            comparison.add_unevaluated_task(&task.name, &task.place, &task.hosts, &reason);
+            causes.insert(task.cause);
+        }
+        if is_opened && (!is_base_opened || old.is_unusable() && !new.is_unusable()) {
+            let reason = "it cannot be evaluated, so everything is shown as new";
+            comparison.add_unknown("base revision", base_name, reason);
+        }
+        add_protection_changes(&mut comparison, &old, &new);
+        let [new_problems, old_problems] = [new_mistakes, old_mistakes].map(|found| {
+            found
+                .into_iter()
+                .map(|mistake| mistakes::to_problem(mistake, workspace.checkout))
+                .collect()
+        });
+        Ok(ComparedScope {
+            scope,
+            comparison,
+            summaries: [old, new],
+            new_problems,
+            old_problems,
+            causes,
+            failures,
+            is_opened,
+            messages,
+        })
+    }
+
+    /// Appends the inventory's name to these hosts, because another inventory has hosts of the same names.
+    pub(super) fn qualify_hosts(&mut self, ambiguous: &HashSet<String>) {
+        let source = self.scope.inventory.iter().rev().flatten().flatten().next();
+        let inventory = self.scope.directory.join(source.map_or("", String::as_str));
+        let qualified = |host: String| {
+            if ambiguous.contains(&host) {
+                format!("{host} ({})", inventory.display())
+            } else {
+                host
+            }
+        };
+        let qualify = |host: &mut String| *host = qualified(std::mem::take(host));
+        let (comparison, summary) = (&mut self.comparison, &mut self.summaries[HEAD]);
+        for play in &mut comparison.plan.plays {
+            play.hosts.iter_mut().for_each(qualify);
+            for task in &mut play.tasks {
+                task.hosts =
+                    task.hosts.drain(..).map(|(host, row)| (qualified(host), row)).collect();
+                task.hosts.values_mut().flat_map(|row| &mut row.delegate).for_each(qualify);
+            }
+        }
+        comparison.plan.left.iter_mut().map(|left| &mut left.host).for_each(qualify);
+        comparison.settings.iter_mut().flat_map(|setting| &mut setting.hosts).for_each(qualify);
+        summary.groups.values_mut().flatten().for_each(qualify);
+        summary.protections =
+            summary.protections.drain(..).map(|(host, rules)| (qualified(host), rules)).collect();
+    }
+}
+
+/// Evaluates both revisions. The targets that crash the evaluation are left out, and added to `failures`.
+fn evaluate(
+    workspace: &Workspace<'_>,
+    scope: &Scope,
+    failures: &mut Vec<(PathBuf, String)>,
+) -> io::Result<[Output<ProjectSummary>; 2]> {
+    let evaluate_both = |targets: Option<&[_]>| -> io::Result<_> {
+        Ok([workspace.evaluate(BASE, scope, targets)?, workspace.evaluate(HEAD, scope, targets)?])
+    };
+    let mut outputs = evaluate_both(scope.targets.as_deref())?;
+    if let Some(targets) = &scope.targets
+        && outputs.iter().any(Output::has_crashed)
+    {
+        let mut remaining = Vec::new();
+        for target in targets {
+            match evaluate_both(Some(std::slice::from_ref(target)))?
+                .iter()
+                .find(|output| output.has_crashed())
+            {
+                Some(output) => failures.push((
+                    scope.directory.join(&target.playbook),
+                    format!("ends the evaluation with {}", output.status),
+                )),
+                None => remaining.push(target.clone()),
+            }
+        }
+        outputs = evaluate_both(Some(&remaining))?;
+    }
+    if let Some(Output { status, messages, .. }) =
+        outputs.iter().find(|output| output.status.code().is_none())
+    {
+        return Err(io::Error::other(format!("the evaluation ended with {status}: {messages}")));
+    }
+    if outputs[HEAD].summary.is_none() {
+        let playbooks =
+            scope.targets.iter().flatten().map(|target| scope.directory.join(&target.playbook));
+        let inventory = scope.inventory[HEAD].as_deref().unwrap_or_default().join(", ");
+        failures.extend(
+            playbooks.map(|path| {
+                (path, format!("cannot be evaluated with the inventory `{inventory}`"))
+            }),
+        );
+    }
+    Ok(outputs)
+}
+
+/// Reports the hosts of both revisions whose `engine_protect` differs.
+fn add_protection_changes(comparison: &mut Comparison, old: &ProjectSummary, new: &ProjectSummary) {
+    let mut changes: IndexMap<[Option<String>; 2], Vec<String>> = IndexMap::new();
+    for (host, after) in &new.protections {
+        let Some(before) = old.protections.get(host) else { continue };
+        let values = [before, after].map(|protection| match protection {
+            Ok(protection) => {
+                let mut patterns = protection.patterns.clone();
+                patterns.sort();
+                (!patterns.is_empty()).then(|| patterns.join(", "))
+            }
+            Err(_) => Some("(invalid)".to_owned()),
+        });
+        if values[BASE] != values[HEAD] {
+            changes.entry(values).or_default().push(host.clone());
+        }
+    }
+    for ([before, after], hosts) in changes {
+        let name = run::rules::PROTECT.to_owned();
+        let effect = run::declarations::Effect { description: name.clone(), ..Default::default() };
+        comparison.effects.entry(effect).or_default().extend(hosts.iter().cloned());
+        comparison.settings.push(SettingChange {
+            name,
+            before,
+            after,
+            subjects: Vec::new(),
+            hosts,
+        });
+    }
+}

@@ -1,0 +1,412 @@
+//! Finds out, without evaluating anything, which playbooks the changed files may affect, and with which
+//! inventories they run. It parses both revisions, so it runs in the sandbox.
+
+mod index;
+mod inventories;
+mod layout;
+mod projects;
+mod reach;
+mod references;
+mod targets;
+
+use crate::cli::diff::tree::normalize;
+use index::Index;
+use inventories::Sources;
+use inventory::{Inventory, ReadOptions};
+use layout::Owner;
+use reach::{Playbooks, Reach, Tracer};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+
+/// A larger file is data that refers to nothing.
+const MAX_SCANNED_BYTES: u64 = 4 << 20;
+
+/// The copy of a revision.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Revision {
+    pub(super) root: PathBuf,
+    /// Where the copy is moved for its evaluation. Absolute paths in options start with this.
+    pub(super) evaluated_at: PathBuf,
+    pub(super) files: Vec<PathBuf>,
+}
+
+/// Whether to look for the inventories and playbooks that the command line does not name.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Discovery {
+    Never,
+    /// Only if the defaults of other commands, `site.yaml` and the configured inventory, select nothing.
+    WithoutDefaults,
+    Always,
+}
+
+/// What to survey. Paths are relative to the repository.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct SurveyRequest {
+    /// The base revision and the new one.
+    pub(super) revisions: [Revision; 2],
+    pub(super) changed: Vec<PathBuf>,
+    /// The working directory.
+    pub(super) directory: PathBuf,
+    pub(super) discovery: Discovery,
+    /// The inventory and playbooks on the command line, which are not discovered.
+    pub(super) inventory: Sources,
+    pub(super) playbooks: Vec<PathBuf>,
+    /// The files that apply to every playbook, such as those of `-e`.
+    pub(super) global_files: Vec<PathBuf>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Survey {
+    pub(super) scopes: Vec<Scope>,
+    /// False if the only scope is that of the command line.
+    pub(super) is_discovered: bool,
+    pub(super) files: BTreeMap<PathBuf, FileNote>,
+}
+
+/// Playbooks to evaluate with one inventory.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Scope {
+    /// The project directory, to which the other paths are relative.
+    pub(super) directory: PathBuf,
+    /// The inventory of the base revision and of the new one, if they have it.
+    pub(super) inventory: [Option<Sources>; 2],
+    /// `None` for the playbooks on the command line.
+    pub(super) targets: Option<Vec<Target>>,
+    pub(super) playbook_count: usize,
+}
+
+/// A playbook that is evaluated independently of others.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Target {
+    pub(super) playbook: PathBuf,
+    /// The only hosts that may be affected.
+    pub(super) hosts: Option<Vec<String>>,
+}
+
+/// What is known about a changed file before the evaluation.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct FileNote {
+    /// The playbooks that may use it, or that it imports.
+    pub(super) playbooks: BTreeSet<PathBuf>,
+    /// The files that mention its changed variables.
+    pub(super) readers: BTreeSet<PathBuf>,
+    /// The group or host whose variables it holds.
+    pub(super) owner: Option<String>,
+    /// True if hosts besides the owner's may use those variables.
+    pub(super) affects_other_hosts: bool,
+    pub(super) is_inventory: bool,
+    /// True if only its comments or formatting have changed.
+    pub(super) has_same_data: bool,
+    /// True for documentation and the files of other tools.
+    pub(super) is_auxiliary: bool,
+}
+
+impl Revision {
+    /// Returns the text of a file, or `None` if the revision lacks it.
+    fn read(&self, path: &Path) -> Option<String> {
+        let path = self.root.join(path);
+        let metadata =
+            path.symlink_metadata().ok().filter(|found| found.len() <= MAX_SCANNED_BYTES)?;
+        if metadata.is_symlink() && !language::confinement::may_read(&path) {
+            return None;
+        }
+        let bytes = std::fs::read(path).ok().filter(|bytes| !bytes.contains(&0))?;
+        Some(
+            String::from_utf8(bytes)
+                .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()),
+        )
+    }
+
+    /// Returns where a path that is meant for the evaluation is now.
+    fn locate(&self, path: &Path) -> PathBuf {
+        path.strip_prefix(&self.evaluated_at)
+            .map_or_else(|_| path.to_owned(), |path| self.root.join(path))
+    }
+
+    /// Reads an inventory. Returns `None` if its hosts or groups are not certain.
+    fn read_inventory(&self, directory: &Path, sources: &Sources) -> Option<Inventory> {
+        let paths: Vec<PathBuf> = sources
+            .iter()
+            .map(|source| normalize(&self.locate(&self.root.join(directory).join(source))))
+            .collect();
+        let relative: Option<Vec<&Path>> = paths
+            .iter()
+            .map(|path| path.strip_prefix(&self.root).ok().filter(|_| path.exists()))
+            .collect();
+        let relative = relative?;
+        let is_dynamic = |text: String| {
+            text.starts_with("#!")
+                || text.starts_with("$ANSIBLE_VAULT")
+                || text
+                    .lines()
+                    .any(|line| line.starts_with("plugin:") && !line.contains("constructed"))
+        };
+        if self
+            .files
+            .iter()
+            .filter(|file| is_source(file, &relative))
+            .any(|file| self.read(file).is_none_or(is_dynamic))
+        {
+            return None;
+        }
+        let sources: Sources = paths.iter().map(|path| path.display().to_string()).collect();
+        Inventory::read_deferring_var_errors(&sources, &ReadOptions::default()).ok()
+    }
+}
+
+impl SurveyRequest {
+    pub(super) fn survey(&self) -> Survey {
+        let files: BTreeSet<&Path> = self
+            .revisions
+            .iter()
+            .flat_map(|revision| &revision.files)
+            .map(PathBuf::as_path)
+            .collect();
+        let index = self.build_index(&files);
+        let tracer = Tracer::new(&index);
+        let (notes, reaches): (Vec<_>, Vec<_>) =
+            self.changed.iter().map(|path| self.trace(&tracer, path)).unzip();
+        let inventory_files =
+            self.revisions.each_ref().map(|revision| inventories::find_files(revision, &index));
+        let is_discovered = match self.discovery {
+            Discovery::Never => false,
+            Discovery::WithoutDefaults => !self.has_defaults(&index),
+            Discovery::Always => true,
+        };
+        let scopes = if is_discovered {
+            self.discover(&tracer, &files, &inventory_files, &reaches)
+        } else {
+            let inventory = [Some(self.inventory.clone()), Some(self.inventory.clone())];
+            vec![Scope {
+                directory: self.directory.clone(),
+                inventory,
+                targets: None,
+                playbook_count: 0,
+            }]
+        };
+        let mut files: BTreeMap<PathBuf, FileNote> =
+            self.changed.iter().cloned().zip(notes).collect();
+        let mut sources: Vec<PathBuf> =
+            scopes.iter().flat_map(|scope| self.inventory_paths(scope)).collect();
+        sources.extend(inventory_files.concat().into_iter().map(Path::to_owned));
+        files.iter_mut().for_each(|(path, note)| note.is_inventory = is_source(path, &sources));
+        Survey { scopes, is_discovered, files }
+    }
+
+    /// Returns true if there is a playbook, and it may have hosts, without any discovery.
+    fn has_defaults(&self, index: &Index<'_>) -> bool {
+        let head = &self.revisions[1];
+        let sources = if self.inventory.is_empty() {
+            inventories::configured(head, &self.directory)
+        } else {
+            self.inventory.clone()
+        };
+        let locate = |path: &Path| head.locate(&head.root.join(&self.directory).join(path));
+        let beside_sources = sources.iter().map(|source| locate(Path::new(source)));
+        let beside_sources = beside_sources
+            .map(|path| if path.is_dir() { path } else { layout::parent(&path).to_owned() });
+        let directories = [locate(Path::new(""))].into_iter().chain(beside_sources);
+        let mut playbooks: Vec<PathBuf> = self.playbooks.iter().map(|path| locate(path)).collect();
+        if playbooks.is_empty() {
+            playbooks.extend(
+                directories
+                    .flat_map(|path| ["site.yaml", "site.yml"].map(|name| path.join(name)))
+                    .find(|path| path.is_file()),
+            );
+        }
+        let may_run_locally = |path: &PathBuf| {
+            let known = path
+                .strip_prefix(&head.root)
+                .ok()
+                .and_then(|path| index.playbooks.get_key_value(path));
+            known.is_none_or(|(path, _)| {
+                let mut patterns = index
+                    .with_imports(path)
+                    .into_iter()
+                    .flat_map(|path| &index.playbooks[path].patterns);
+                patterns.any(|pattern| {
+                    pattern.contains('{')
+                        || inventory::LOCALHOST_NAMES.iter().any(|name| pattern.contains(name))
+                })
+            })
+        };
+        playbooks.iter().any(|path| !sources.is_empty() || may_run_locally(path))
+    }
+
+    /// Returns the inventory sources of a scope that are in the repository, relative to its root.
+    fn inventory_paths(&self, scope: &Scope) -> Vec<PathBuf> {
+        let head = &self.revisions[1];
+        let in_repository = |source: &String| {
+            let path = normalize(&head.locate(&head.root.join(&scope.directory).join(source)));
+            path.strip_prefix(&head.root).ok().map(Path::to_owned)
+        };
+        scope.inventory.iter().flatten().flatten().filter_map(in_repository).collect()
+    }
+
+    fn build_index<'a>(&'a self, files: &BTreeSet<&'a Path>) -> Index<'a> {
+        let ([base, head], mut index) = (&self.revisions, Index::new(files));
+        for (revision, paths) in [(head, &head.files), (base, &self.changed)] {
+            for path in paths.iter().filter(|path| !layout::is_auxiliary(path)) {
+                if let Ok(target) = revision.root.join(path).read_link() {
+                    index.add_link(path, &normalize(&layout::parent(path).join(target)));
+                }
+                if let Some(text) = revision.read(path) {
+                    index.add_file(path, &text);
+                }
+            }
+        }
+        index
+    }
+
+    fn trace<'a>(&self, tracer: &Tracer<'a>, path: &'a Path) -> (FileNote, Reach<'a>) {
+        let index = tracer.index;
+        let parse = |revision: &Revision| {
+            references::parse(path, &revision.read(path).filter(|_| layout::is_yaml(path))?)
+        };
+        let roots = self.revisions.each_ref().map(parse);
+        let mut note = FileNote {
+            has_same_data: matches!(&roots, [Some(old), Some(new)] if references::is_same_data(old, new)),
+            is_auxiliary: layout::is_auxiliary(path),
+            owner: layout::owner(path)
+                .map(|(Owner::Group(name) | Owner::Host(name))| name.to_owned()),
+            ..FileNote::default()
+        };
+        let has_visible_variables = index.variable_files.contains(path)
+            && roots.iter().zip(&self.revisions).all(|(root, revision)| {
+                root.as_ref().map_or_else(
+                    || !revision.root.join(path).exists(),
+                    |root| root.as_map().is_some(),
+                )
+            });
+        let mut reach = Reach::default();
+        if self.global_files.iter().any(|file| file == path) {
+            reach.playbooks = tracer.all_playbooks();
+        } else if has_visible_variables {
+            let [old, new]: [HashMap<_, _>; 2] =
+                roots.each_ref().map(|root| root.iter().flat_map(references::entries).collect());
+            let is_changed = |name: &&&str| {
+                old.get(*name)
+                    .zip(new.get(*name))
+                    .is_none_or(|(old, new)| !references::is_same_data(old, new))
+            };
+            let names: Vec<String> = old
+                .keys()
+                .chain(new.keys())
+                .filter(is_changed)
+                .map(|name| (*name).to_owned())
+                .collect();
+            note.has_same_data = names.is_empty();
+            if !names.is_empty() {
+                tracer.trace_variables(path, &names, &mut reach);
+            }
+        } else if !note.is_auxiliary || index.role_of(path).is_none() {
+            reach = tracer.trace_file(path);
+        }
+        let owned = reach.by_owner.iter().flat_map(|(_, playbooks)| playbooks);
+        let playbooks =
+            reach.playbooks.iter().chain(owned).copied().chain(index.with_imports(path));
+        note.playbooks = playbooks.map(Path::to_owned).collect();
+        note.affects_other_hosts = !reach.playbooks.is_empty();
+        note.readers = reach.readers.iter().copied().map(Path::to_owned).collect();
+        (note, reach)
+    }
+
+    fn discover<'a>(
+        &'a self,
+        tracer: &Tracer<'a>,
+        files: &BTreeSet<&Path>,
+        inventory_files: &[Vec<&Path>; 2],
+        reaches: &[Reach<'a>],
+    ) -> Vec<Scope> {
+        let changed = self.changed.iter().map(PathBuf::as_path).collect();
+        let mut entries = projects::entry_points(tracer.index, &changed);
+        let mut projects =
+            projects::by_directory(entries.clone(), files, &inventory_files.concat());
+        let directories: Vec<&Path> = projects.keys().copied().collect();
+        if !self.inventory.is_empty() || !self.playbooks.is_empty() {
+            entries.retain(|path| path.starts_with(&self.directory));
+            projects = BTreeMap::from([(self.directory.as_path(), entries)]);
+        } else if projects.keys().any(|directory| directory.starts_with(&self.directory)) {
+            projects.retain(|directory, _| directory.starts_with(&self.directory));
+        }
+        let mut scopes = Vec::new();
+        for (directory, playbooks) in projects {
+            let found = [0, 1].map(|side| {
+                if !self.inventory.is_empty() {
+                    return vec![self.inventory.clone()];
+                }
+                let is_in_inner_project = |file: &Path| {
+                    directories
+                        .iter()
+                        .any(|other| !directory.starts_with(other) && file.starts_with(other))
+                };
+                let (mut own, inner): (Vec<&Path>, Vec<&Path>) = inventory_files[side]
+                    .iter()
+                    .filter(|file| file.starts_with(directory))
+                    .partition(|file| !is_in_inner_project(file));
+                if own.is_empty() {
+                    own = inner;
+                }
+                let own: Vec<&Path> =
+                    own.iter().filter_map(|file| file.strip_prefix(directory).ok()).collect();
+                inventories::group(&own, inventories::configured(&self.revisions[side], directory))
+            });
+            for inventory in inventories::pair(found) {
+                let mut scope = Scope {
+                    directory: directory.to_owned(),
+                    inventory,
+                    targets: None,
+                    playbook_count: playbooks.len(),
+                };
+                if self.playbooks.is_empty() {
+                    scope.targets = Some(self.select_targets(tracer, &scope, &playbooks, reaches));
+                }
+                scopes.push(scope);
+            }
+        }
+        scopes
+    }
+
+    fn select_targets<'a>(
+        &self,
+        tracer: &Tracer<'a>,
+        scope: &Scope,
+        playbooks: &Playbooks<'a>,
+        reaches: &[Reach<'a>],
+    ) -> Vec<Target> {
+        let (directory, sources) = (&scope.directory, self.inventory_paths(scope));
+        let is_inventory_changed = self.changed.iter().any(|path| is_source(path, &sources));
+        let needs_hosts = is_inventory_changed
+            || reaches
+                .iter()
+                .flat_map(|reach| &reach.by_owner)
+                .any(|(owner, _)| *owner != Owner::Group("all"));
+        let read = |side: usize| {
+            self.revisions[side].read_inventory(directory, scope.inventory[side].as_ref()?)
+        };
+        let inventories = needs_hosts.then(|| Some([read(0)?, read(1)?])).flatten();
+        let mut targets = targets::select(tracer, playbooks, reaches, inventories.as_ref());
+        if self.changed.contains(&directory.join("ansible.cfg"))
+            || scope.inventory[0] != scope.inventory[1]
+            || is_inventory_changed && inventories.is_none()
+        {
+            targets = playbooks.iter().map(|path| (*path, None)).collect();
+        } else if targets.is_empty() && is_inventory_changed {
+            // Any playbook reveals the inventory's mistakes.
+            targets.extend(playbooks.first().map(|path| (*path, None)));
+        }
+        let target = |(path, hosts): (&Path, Option<BTreeSet<String>>)| Target {
+            playbook: path.strip_prefix(directory).unwrap_or(path).to_owned(),
+            hosts: hosts.map(Vec::from_iter),
+        };
+        targets.into_iter().map(target).collect()
+    }
+}
+
+/// Returns true if a file lists hosts for one of these inventory sources.
+fn is_source(file: &Path, sources: &[impl AsRef<Path>]) -> bool {
+    sources.iter().any(|source| file.starts_with(source))
+        && layout::owner(file).is_none()
+        && !layout::is_auxiliary(file)
+}

@@ -1,0 +1,346 @@
+//! Which playbooks may use which files and variables, in either revision.
+//!
+//! The index only selects what to evaluate, so it prefers too many users to too few.
+
+use super::layout::{self, names, parent};
+use super::references::{self, Reference, References, entries};
+use crate::cli::diff::tree::normalize;
+use language::yaml::Node;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::path::Path;
+
+/// Something that uses, or is used by, others.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(super) enum Item<'a> {
+    File(&'a Path),
+    /// A role's directory.
+    Role(&'a Path),
+    /// A variable, as this file defines it.
+    Definition(&'a Path, String),
+    /// Anything that is referred to by name, such as a variable or a group.
+    Named(Reference),
+}
+
+/// A file that contains plays.
+#[derive(Default)]
+pub(super) struct Playbook<'a> {
+    /// The host patterns of its own plays.
+    pub(super) patterns: BTreeSet<String>,
+    pub(super) imports: BTreeSet<&'a Path>,
+    /// True if it does anything but import playbooks without variables or conditions.
+    pub(super) has_own_content: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Index<'a> {
+    pub(super) playbooks: BTreeMap<&'a Path, Playbook<'a>>,
+    /// The variable files outside roles.
+    pub(super) variable_files: HashSet<&'a Path>,
+    roles: HashSet<&'a Path>,
+    /// Files and directories by their last component.
+    by_name: HashMap<&'a str, BTreeSet<&'a Path>>,
+    children: HashMap<&'a Path, BTreeSet<&'a Path>>,
+    users: HashMap<Item<'a>, HashSet<Item<'a>>>,
+    /// The items that mention a directory without saying that they read it.
+    possible_users: HashMap<&'a Path, HashSet<Item<'a>>>,
+    /// The results of `find_paths`.
+    found_paths: HashMap<String, Vec<&'a Path>>,
+}
+
+impl<'a> Index<'a> {
+    /// Creates an index of these files, without their content.
+    pub(super) fn new(files: &BTreeSet<&'a Path>) -> Index<'a> {
+        let mut index = Index::default();
+        for file in files {
+            index.roles.extend(layout::role_directory(file));
+            for path in file.ancestors() {
+                let Some(name) = names(path).next_back() else { break };
+                if !index.children.entry(parent(path)).or_default().insert(path) {
+                    break;
+                }
+                index.by_name.entry(name).or_default().insert(path);
+            }
+        }
+        // A project may have a `tasks/main.yml` of its own.
+        let is_project = |directory: &Path| {
+            let has = |name: &&str| index.children.contains_key(directory.join(name).as_path());
+            directory.ends_with("playbooks")
+                || directory.as_os_str().is_empty()
+                || !layout::is_below(directory, &["roles"])
+                    && ["roles", "group_vars", "playbooks"].iter().any(has)
+        };
+        index.roles.retain(|directory| !is_project(directory));
+        index
+    }
+
+    pub(super) fn role_of(&self, file: &'a Path) -> Option<&'a Path> {
+        file.ancestors().skip(1).find(|directory| self.roles.contains(directory))
+    }
+
+    /// Records that a link's users also use its target.
+    pub(super) fn add_link(&mut self, link: &'a Path, target: &Path) {
+        let known = self.children.get(parent(target)).and_then(|entries| entries.get(target));
+        if let Some(target) = known.copied() {
+            self.users.entry(Item::File(target)).or_default().insert(Item::File(link));
+        }
+    }
+
+    /// Adds one revision of a file.
+    pub(super) fn add_file(&mut self, path: &'a Path, text: &str) {
+        let mut found = References::new();
+        let is_in_role = self.role_of(path).is_some();
+        let may_be_playbook = layout::is_yaml(path) && !is_in_role && layout::owner(path).is_none();
+        match layout::is_yaml(path).then(|| references::parse(path, text)).flatten() {
+            Some(root) if root.as_map().is_some() && layout::holds_variables(path) => {
+                self.variable_files.extend((!is_in_role).then_some(path));
+                self.add_definitions(path, &root);
+            }
+            Some(root) => {
+                references::scan_node("", &root, &mut found);
+                let items = root.as_list().unwrap_or_default();
+                let role_lists = items.iter().filter_map(|play| play.get("roles"));
+                let role_lists =
+                    role_lists.chain(root.get("dependencies")).filter_map(Node::as_list);
+                found.extend(role_lists.flatten().filter_map(references::role_reference));
+                self.add_nested_definitions(path, &root);
+                items.iter().filter(|_| may_be_playbook).for_each(|play| self.add_play(path, play));
+            }
+            None => {
+                references::scan_template(text, &mut found);
+                let starts_play =
+                    |line: &str| line.starts_with("- hosts:") || line.starts_with("  hosts:");
+                let is_list = || text.lines().any(|line| line.starts_with("- "));
+                if may_be_playbook && text.lines().any(starts_play) && is_list() {
+                    self.playbooks.entry(path).or_default().has_own_content = true;
+                }
+            }
+        }
+        self.add_references(&Item::File(path), path, found);
+    }
+
+    /// Returns the items that contain a reference.
+    pub(super) fn direct_users(&self, reference: Reference) -> impl Iterator<Item = &Item<'a>> {
+        self.users.get(&Item::Named(reference)).into_iter().flatten()
+    }
+
+    fn add_play(&mut self, path: &'a Path, play: &Node) {
+        let keys = || entries(play).map(|(key, _)| playbook::short_name(key));
+        if !keys().any(|key| matches!(key, "hosts" | "import_playbook")) {
+            return;
+        }
+        let playbook = self.playbooks.entry(path).or_default();
+        playbook.has_own_content |= keys().any(|key| !matches!(key, "import_playbook" | "name"));
+        if let Some(hosts) = play.get("hosts") {
+            let parts = hosts.as_list().unwrap_or(std::slice::from_ref(hosts));
+            playbook
+                .patterns
+                .insert(parts.iter().filter_map(Node::as_str).collect::<Vec<_>>().join(","));
+        }
+    }
+
+    fn add_definitions(&mut self, path: &'a Path, variables: &Node) {
+        for (name, value) in entries(variables) {
+            let mut found = References::new();
+            references::scan_node("", value, &mut found);
+            self.add_references(&Item::Definition(path, name.to_owned()), path, found);
+        }
+    }
+
+    /// Adds the variables that tasks set, which other hosts may read.
+    fn add_nested_definitions(&mut self, path: &'a Path, node: &Node) {
+        node.as_list()
+            .into_iter()
+            .flatten()
+            .for_each(|item| self.add_nested_definitions(path, item));
+        for (key, value) in entries(node) {
+            if playbook::short_name(key) == "set_fact" {
+                self.add_definitions(path, value);
+            } else {
+                self.add_nested_definitions(path, value);
+            }
+        }
+    }
+
+    fn add_references(&mut self, user: &Item<'a>, file: &'a Path, references: References) {
+        for reference in references {
+            let used: Vec<Item<'a>> = match &reference {
+                Reference::Role(name) => self.find_roles(name),
+                Reference::Playbook(pattern) => {
+                    let imports = self.resolve(file, pattern);
+                    if let Some(playbook) = self.playbooks.get_mut(file) {
+                        playbook.imports.extend(&imports);
+                    }
+                    imports.into_iter().map(Item::File).collect()
+                }
+                Reference::Source(pattern) => {
+                    self.resolve(file, pattern).into_iter().map(Item::File).collect()
+                }
+                Reference::Path(pattern) => {
+                    let mut paths = self.resolve(file, pattern);
+                    for directory in paths.extract_if(.., |path| self.children.contains_key(*path))
+                    {
+                        self.possible_users.entry(directory).or_default().insert(user.clone());
+                    }
+                    paths.into_iter().map(Item::File).collect()
+                }
+                _ => vec![Item::Named(reference)],
+            };
+            for item in used {
+                self.users.entry(item).or_default().insert(user.clone());
+            }
+        }
+    }
+
+    fn find_roles(&self, name: &str) -> Vec<Item<'a>> {
+        // A collection's role is `NAMESPACE.COLLECTION.ROLE`.
+        let short_name = name.splitn(3, '.').nth(2).filter(|_| !name.contains('/'));
+        let mut roles = Vec::new();
+        for name in [name].into_iter().chain(short_name) {
+            let parts = pattern_parts(name);
+            let candidates: Vec<&Path> = match parts.last().filter(|last| !last.contains('*')) {
+                Some(last) => self.by_name.get(*last).into_iter().flatten().copied().collect(),
+                None => self.roles.iter().copied().collect(),
+            };
+            let is_match = |role: &&Path| self.roles.contains(*role) && ends_alike(role, &parts);
+            roles.extend(candidates.into_iter().filter(is_match).map(Item::Role));
+        }
+        if roles.is_empty() {
+            // The role is installed elsewhere, if at all.
+            roles.extend([Reference::AnyVariable, Reference::PlayHosts].map(Item::Named));
+        }
+        roles
+    }
+
+    /// Returns the files and directories that a pattern in `file` may name. A role's own files need no
+    /// reference.
+    fn resolve(&mut self, file: &'a Path, pattern: &str) -> Vec<&'a Path> {
+        let beside = normalize(&parent(file).join(pattern));
+        let beside =
+            self.children.get(parent(&beside)).and_then(|entries| entries.get(beside.as_path()));
+        if let Some(path) = beside.copied().filter(|path| !file.starts_with(path)) {
+            return vec![path];
+        }
+        let parts = pattern_parts(pattern);
+        if let [name] = parts[..]
+            && name.contains('*')
+        {
+            let directories =
+                ["", "files", "tasks", "templates", "vars"].map(|name| parent(file).join(name));
+            let entries = directories.iter().filter_map(|path| self.children.get(path.as_path()));
+            return entries.flatten().copied().filter(|path| ends_alike(path, &parts)).collect();
+        }
+        if !self.found_paths.contains_key(pattern) {
+            self.found_paths.insert(pattern.to_owned(), self.find_paths(&parts));
+        }
+        self.found_paths[pattern].clone()
+    }
+
+    /// Returns the paths that end like a pattern, starting from its last part without a wildcard.
+    fn find_paths(&self, parts: &[&str]) -> Vec<&'a Path> {
+        let Some(anchor) = parts.iter().rposition(|part| !part.contains('*')) else {
+            return Vec::new();
+        };
+        let candidates = self.by_name.get(parts[anchor]).into_iter().flatten().copied();
+        // A path in a role is visible from outside only together with the role's name.
+        let is_visible = |path: &&'a Path| {
+            self.role_of(path)
+                .is_none_or(|role| names(path).count() - names(role).count() <= anchor)
+        };
+        let mut paths: Vec<&Path> = candidates
+            .filter(|path| ends_alike(path, &parts[..=anchor]))
+            .filter(is_visible)
+            .collect();
+        for part in &parts[anchor + 1..] {
+            let entries =
+                paths.iter().filter_map(|path| self.children.get(*path)).flatten().copied();
+            paths = entries.filter(|path| ends_alike(path, &[part])).collect();
+        }
+        paths
+    }
+
+    fn users_of(&self, item: &Item<'a>) -> Vec<Item<'a>> {
+        let recorded = |item: &Item<'a>| self.users.get(item).into_iter().flatten().cloned();
+        match item {
+            // Only an import uses a playbook, although other files may mention its name.
+            Item::File(path) if self.playbooks.contains_key(path) => {
+                let imports = |user: &Item<'a>| matches!(user, Item::File(user) if self.playbooks.get(user).is_some_and(|user| user.imports.contains(path)));
+                recorded(item).filter(imports).collect()
+            }
+            Item::File(path) => {
+                let mut users = Vec::from_iter(self.role_of(path).map(Item::Role));
+                for path in path.ancestors() {
+                    users.extend(recorded(&Item::File(path)));
+                }
+                if users.is_empty() && layout::owner(path).is_none() {
+                    let mentions =
+                        path.ancestors().filter_map(|path| self.possible_users.get(path));
+                    users.extend(mentions.flatten().cloned());
+                }
+                users
+            }
+            Item::Definition(_, name) => vec![Item::Named(Reference::Variable(name.clone()))],
+            Item::Role(_) | Item::Named(_) => recorded(item).collect(),
+        }
+    }
+
+    /// Returns the items with their direct and indirect users, but not the users of those for which
+    /// `is_final` returns true.
+    pub(super) fn with_users(
+        &self,
+        items: impl IntoIterator<Item = Item<'a>>,
+        is_final: impl Fn(&Item<'a>) -> bool,
+    ) -> HashSet<Item<'a>> {
+        let (mut pending, mut found) = (Vec::from_iter(items), HashSet::new());
+        while let Some(item) = pending.pop() {
+            if found.insert(item.clone()) && !is_final(&item) {
+                pending.extend(self.users_of(&item));
+            }
+        }
+        found
+    }
+
+    /// Returns the playbooks that use any of the items.
+    pub(super) fn playbooks_using(
+        &self,
+        items: impl IntoIterator<Item = Item<'a>>,
+    ) -> BTreeSet<&'a Path> {
+        let users = self.with_users(items, |_| false);
+        files(&users).filter(|path| self.playbooks.contains_key(path)).collect()
+    }
+
+    /// Returns a playbook and those that it imports, directly or not.
+    pub(super) fn with_imports(&self, playbook: &'a Path) -> BTreeSet<&'a Path> {
+        let (mut pending, mut found) = (vec![playbook], BTreeSet::new());
+        while let Some(path) = pending.pop() {
+            if let Some(playbook) = self.playbooks.get(path)
+                && found.insert(path)
+            {
+                pending.extend(&playbook.imports);
+            }
+        }
+        found
+    }
+}
+
+pub(super) fn files<'a>(items: &HashSet<Item<'a>>) -> impl Iterator<Item = &'a Path> {
+    items.iter().filter_map(|item| if let Item::File(path) = item { Some(*path) } else { None })
+}
+
+/// Splits a pattern into its components, without the leading ones that could be any directory.
+fn pattern_parts(pattern: &str) -> Vec<&str> {
+    let relative = pattern.rsplit("../").next().unwrap_or(pattern);
+    let parts = relative.split('/').filter(|part| !matches!(*part, "" | "."));
+    parts.skip_while(|part| *part == "*").collect()
+}
+
+/// Returns true if a path and a pattern match from their ends, as far as the shorter one goes.
+fn ends_alike(path: &Path, parts: &[&str]) -> bool {
+    names(path).rev().zip(parts.iter().rev()).all(|(name, part)| matches_wildcards(name, part))
+}
+
+fn matches_wildcards(name: &str, pattern: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('*') else { return name == pattern };
+    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = name.strip_prefix(start).and_then(|name| name.strip_suffix(end));
+    inner.is_some_and(|inner| middle.split('*').all(|piece| inner.contains(piece)))
+}

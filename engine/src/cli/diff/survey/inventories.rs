@@ -1,0 +1,171 @@
+//! Finds a project's inventories by their names and content.
+
+use super::Revision;
+use super::index::Index;
+use super::layout::{self, extension, names, parent};
+use super::references::{self, entries};
+use crate::cli::setup::config::Config;
+use crate::cli::setup::inventory::inventory_sources;
+use crate::cli::setup::options::InventoryOptions;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+const INVENTORY_WORDS: [&str; 6] =
+    ["environments", "envs", "hosts", "inv", "inventories", "inventory"];
+const ENVIRONMENT_WORDS: [&str; 16] = [
+    "acceptance",
+    "demo",
+    "dev",
+    "development",
+    "live",
+    "local",
+    "preprod",
+    "prod",
+    "production",
+    "qa",
+    "stage",
+    "staging",
+    "test",
+    "testing",
+    "uat",
+    "vagrant",
+];
+const OTHER_DIRECTORIES: [&str; 10] = [
+    "ansible_collections",
+    "bin",
+    "files",
+    "plugins",
+    "roles",
+    "scripts",
+    "tasks",
+    "templates",
+    "tests",
+    "vars",
+];
+
+/// The sources of one inventory, relative to the project directory.
+pub(super) type Sources = Vec<String>;
+
+fn has_word(path: &Path, words: &[&str]) -> bool {
+    let mut found = names(path).flat_map(|name| name.split(|c: char| !c.is_alphabetic()));
+    found.any(|word| words.contains(&word))
+}
+
+pub(super) fn has_inventory_name(path: &Path) -> bool {
+    has_word(path, &INVENTORY_WORDS) || has_word(path, &ENVIRONMENT_WORDS)
+}
+
+/// Returns the files of a revision that look like inventories.
+pub(super) fn find_files<'a>(revision: &'a Revision, index: &Index<'a>) -> Vec<&'a Path> {
+    let is_inventory = |path: &&'a Path| {
+        let is_candidate = !layout::is_below(path, &OTHER_DIRECTORIES)
+            && layout::owner(path).is_none()
+            && !layout::is_auxiliary(path)
+            && index.role_of(path).is_none()
+            && !index.playbooks.contains_key(path)
+            && (has_inventory_name(path)
+                || revision.root.join(path).with_file_name("group_vars").is_dir());
+        is_candidate && revision.read(path).is_some_and(|text| has_inventory_content(path, &text))
+    };
+    revision.files.iter().map(PathBuf::as_path).filter(is_inventory).collect()
+}
+
+fn has_inventory_content(path: &Path, text: &str) -> bool {
+    let is_named = has_word(path, &INVENTORY_WORDS);
+    if text.starts_with("#!") {
+        return is_named && text.contains("--list");
+    }
+    if let Some(root) = references::parse(path, text).filter(|root| root.as_map().is_some()) {
+        let keys = || entries(&root).flat_map(|(_, group)| entries(group)).map(|(key, _)| key);
+        return root.get("plugin").is_some_and(|plugin| plugin.as_str().is_some())
+            || keys().any(|key| key != "vars")
+                && keys().all(|key| matches!(key, "hosts" | "children" | "vars"));
+    }
+    let (mut has_groups, mut has_hosts, mut is_in_vars) = (false, false, false);
+    for line in
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', ';']))
+    {
+        if line.starts_with('[') {
+            (has_groups, is_in_vars) = (true, line.contains(":vars]"));
+        } else if !is_in_vars {
+            let mut words = line.split_whitespace();
+            let is_name =
+                |word: &str| word.chars().all(|c| c.is_alphanumeric() || "._-[]:@".contains(c));
+            let is_variable = |word: &str| word.starts_with(['#', ';']) || word.find('=') > Some(0);
+            if !words.next().is_some_and(is_name) || !words.next().is_none_or(is_variable) {
+                return false;
+            }
+            has_hosts = true;
+        }
+    }
+    has_hosts && (has_groups || is_named && matches!(extension(path), "" | "ini"))
+}
+
+/// Returns the sources that the environment or the project's `ansible.cfg` name, if they exist.
+pub(super) fn configured(revision: &Revision, directory: &Path) -> Sources {
+    let directory = revision.root.join(directory);
+    let named = std::env::var_os("ANSIBLE_CONFIG").map(|path| revision.locate(Path::new(&path)));
+    let candidates = named.into_iter().flat_map(|path| [path.join("ansible.cfg"), path]);
+    let file = candidates.chain([directory.join("ansible.cfg")]).find(|path| path.is_file());
+    let sources = inventory_sources(&InventoryOptions::default(), &Config::from_file(file));
+    let paths = sources.iter().map(|source| revision.locate(&directory.join(source)));
+    let paths = paths.filter(|path| path.exists() && language::confinement::may_read(path));
+    let relative =
+        |path: PathBuf| match (path.strip_prefix(&directory), path.strip_prefix(&revision.root)) {
+            (Ok(path), _) => path.components().collect(),
+            (_, Ok(path)) => revision.evaluated_at.join(path),
+            _ => path.clone(),
+        };
+    paths.map(|path| relative(path).display().to_string()).collect()
+}
+
+/// Groups a project's inventory `files` into inventories. The `configured` one comes first.
+pub(super) fn group(files: &[&Path], configured: Sources) -> Vec<Sources> {
+    let is_environment = |path: &Path| {
+        has_word(path, &ENVIRONMENT_WORDS)
+            || layout::is_below(path, &["environments", "envs", "inventories", "inventory"])
+    };
+    let mut by_directory: BTreeMap<&Path, Vec<&Path>> = BTreeMap::new();
+    for file in files {
+        let is_configured = configured.iter().any(|source| file.starts_with(source));
+        if !is_configured && (configured.is_empty() || is_environment(file)) {
+            by_directory.entry(parent(file)).or_default().push(file);
+        }
+    }
+    let mut inventories = Vec::new();
+    for (directory, files) in by_directory {
+        let names_environment = |file: &&Path| {
+            file.file_name().is_some_and(|name| has_word(Path::new(name), &ENVIRONMENT_WORDS))
+        };
+        let are_alternatives = files.len() == 1
+            || !has_inventory_name(directory)
+            || directory.ends_with("inventories")
+            || configured.iter().any(|source| Path::new(source).starts_with(directory))
+            || !has_word(directory, &ENVIRONMENT_WORDS) && files.iter().any(names_environment);
+        let sources = if are_alternatives { files } else { vec![directory] };
+        inventories.extend(sources.iter().map(|path| vec![path.display().to_string()]));
+    }
+    if !configured.is_empty() {
+        inventories.insert(0, configured);
+    }
+    inventories
+}
+
+/// Matches the inventories of the base revision with those of the new one.
+pub(super) fn pair([mut old, new]: [Vec<Sources>; 2]) -> Vec<[Option<Sources>; 2]> {
+    let mut pairs = Vec::new();
+    for sources in new {
+        let same = old.iter().position(|other| *other == sources);
+        pairs.push([same.map(|index| old.remove(index)), Some(sources)]);
+    }
+    // The others have probably been renamed.
+    let mut old = old.into_iter();
+    for [base, _] in pairs.iter_mut().filter(|[base, _]| base.is_none()) {
+        *base = old.next();
+    }
+    pairs.extend(old.map(|sources| [Some(sources), None]));
+    if pairs.is_empty() {
+        pairs.push([Some(Vec::new()), Some(Vec::new())]);
+    }
+    pairs
+}

@@ -1,0 +1,118 @@
+//! Decides which playbooks and hosts a changed file may affect.
+
+use super::index::{Index, Item, files};
+use super::layout::{self, Owner};
+use super::references::Reference;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::path::Path;
+
+pub(super) type Playbooks<'a> = BTreeSet<&'a Path>;
+
+/// What a change may affect.
+#[derive(Default)]
+pub(super) struct Reach<'a> {
+    /// The playbooks that it may affect on any host.
+    pub(super) playbooks: Playbooks<'a>,
+    /// The playbooks that it may affect only for one group or host.
+    pub(super) by_owner: Vec<(Owner<'a>, Playbooks<'a>)>,
+    /// The tasks files and templates that mention the change directly, or through variables.
+    pub(super) readers: BTreeSet<&'a Path>,
+}
+
+pub(super) struct Tracer<'a> {
+    pub(super) index: &'a Index<'a>,
+    /// The playbooks that may read variables which they do not name.
+    opaque: Playbooks<'a>,
+    /// The playbooks that may behave differently if they are limited to some hosts.
+    pub(super) needs_all_hosts: Playbooks<'a>,
+    /// The playbooks that may read such variables of other hosts.
+    opaque_across_hosts: Playbooks<'a>,
+    other_host_readers: HashSet<Item<'a>>,
+}
+
+impl<'a> Tracer<'a> {
+    pub(super) fn new(index: &'a Index<'a>) -> Tracer<'a> {
+        let other_host_readers: HashSet<_> =
+            index.direct_users(Reference::OtherHosts).cloned().collect();
+        let opaque = || index.direct_users(Reference::AnyVariable).cloned();
+        Tracer {
+            index,
+            opaque: index.playbooks_using(opaque()),
+            opaque_across_hosts: index
+                .playbooks_using(opaque().filter(|item| other_host_readers.contains(item))),
+            needs_all_hosts: index.playbooks_using([Item::Named(Reference::PlayHosts)]),
+            other_host_readers,
+        }
+    }
+
+    pub(super) fn all_playbooks(&self) -> Playbooks<'a> {
+        self.index.playbooks.keys().copied().collect()
+    }
+
+    /// Traces a file whose content may have changed in any way.
+    pub(super) fn trace_file(&self, path: &'a Path) -> Reach<'a> {
+        let (index, mut reach) = (self.index, Reach::default());
+        let users =
+            index.with_users([Item::File(path)], |item| matches!(item, Item::Definition(..)));
+        reach.playbooks.extend(files(&users).filter(|path| index.playbooks.contains_key(path)));
+        // A link in `group_vars` may point to the file.
+        reach.by_owner.extend(
+            files(&users).filter_map(layout::owner).map(|owner| (owner, self.all_playbooks())),
+        );
+        let mut definitions: BTreeMap<&Path, Vec<String>> = BTreeMap::new();
+        for user in users {
+            if let Item::Definition(file, name) = user {
+                definitions.entry(file).or_default().push(name);
+            }
+        }
+        for (file, names) in definitions {
+            self.trace_variables(file, &names, &mut reach);
+        }
+        reach
+    }
+
+    /// Adds the reach of some of the variables that `file` defines.
+    pub(super) fn trace_variables(&self, file: &'a Path, names: &[String], reach: &mut Reach<'a>) {
+        let readers = self.readers(names);
+        reach.readers.extend(files(&readers));
+        // An inventory file may define further variables from these.
+        let is_untraced = |item: &Item<'a>| match item {
+            Item::Named(Reference::Variable(name)) => {
+                name.starts_with("ansible_") || name.starts_with("engine_")
+            }
+            Item::File(path) => {
+                super::inventories::has_inventory_name(path)
+                    && self.index.role_of(path).is_none()
+                    && !self.index.playbooks.contains_key(path)
+                    && !layout::is_below(path, &["files", "templates", "tasks"])
+            }
+            _ => false,
+        };
+        let mut playbooks = &self.index.playbooks_using(readers.iter().cloned()) | &self.opaque;
+        // Only an evaluation shows that variables without readers have no effect.
+        if playbooks.is_empty() || readers.iter().any(is_untraced) {
+            playbooks = self.all_playbooks();
+        }
+        let users = self.index.with_users([Item::File(file)], |_| false);
+        let loaders: Playbooks<'a> =
+            files(&users).filter(|path| self.index.playbooks.contains_key(path)).collect();
+        let narrowed = &loaders & &playbooks;
+        reach.playbooks.extend(if narrowed.is_empty() { loaders } else { narrowed });
+        for owner in files(&users).filter_map(layout::owner) {
+            reach.playbooks.extend(self.across_hosts(names));
+            reach.by_owner.push((owner, playbooks.clone()));
+        }
+    }
+
+    /// Returns the playbooks in which one host may read these variables of another.
+    fn across_hosts(&self, names: &[String]) -> Playbooks<'a> {
+        let readers =
+            self.readers(names).into_iter().filter(|item| self.other_host_readers.contains(item));
+        &self.index.playbooks_using(readers) | &self.opaque_across_hosts
+    }
+
+    fn readers(&self, names: &[String]) -> HashSet<Item<'a>> {
+        let variables = names.iter().map(|name| Item::Named(Reference::Variable(name.clone())));
+        self.index.with_users(variables, |item| matches!(item, Item::File(_)))
+    }
+}

@@ -1,0 +1,121 @@
+//! Without arguments, a diff finds its base, the project, the inventories and the affected playbooks.
+
+use super::{
+    change_lines, commit, edit, git, items, playbook, repository, run_json, shop_repository,
+    stable, stage, text,
+};
+use crate::support::project::Project;
+
+fn two_environments() -> Project {
+    let project = repository(&[
+        ("ops/ansible.cfg", "[defaults]\nroles_path = roles\ninventory = inventories/staging\n"),
+        ("ops/inventories/staging/hosts", "[web]\nweb-test\n[db]\ndb\n"),
+        ("ops/inventories/staging/group_vars/web.yml", "port: 80\n"),
+        ("ops/inventories/production/hosts", "[web]\nweb-1\n[db]\ndb\n"),
+        ("ops/inventories/production/group_vars/web.yml", "port: 443\n"),
+        ("ops/playbooks/web.yml", "- hosts: web\n  roles: [shop]\n"),
+        ("ops/playbooks/db.yml", "- hosts: db\n  tasks: [import_tasks: ../tasks/clients.yml]\n"),
+        (
+            "ops/tasks/clients.yml",
+            "- copy: {dest: /clients, content: '{{ hostvars[groups.web[0]].port }} {{ groups.web | length }}'}\n",
+        ),
+        ("ops/roles/shop/meta/main.yml", "dependencies: [base]\n"),
+        ("ops/roles/base/tasks/main.yml", "- group: {name: shop, gid: 1}\n"),
+    ]);
+    git(&project, &["branch", "--move", "--force", "main"]);
+    project
+}
+
+#[track_caller]
+fn discovered_changes(project: &Project) -> Vec<String> {
+    change_lines(&run_json(project, 0, "diff"))
+}
+
+#[test]
+fn a_branch_is_compared_with_its_merge_base_in_every_environment() {
+    let project = two_environments();
+    git(&project, &["branch", "topic"]);
+    edit(&project, "ops/tasks/clients.yml", "/clients", "/peers");
+    commit(&project);
+    git(&project, &["checkout", "--quiet", "topic"]);
+    edit(&project, "ops/roles/base/tasks/main.yml", "gid: 1", "gid: 2");
+    commit(&project);
+    edit(&project, "ops/roles/base/tasks/main.yml", "gid: 2", "gid: 3");
+    insta::assert_snapshot!("two_environments", stable(&project.run(0, "diff")));
+}
+
+#[test]
+fn a_clean_default_branch_shows_its_last_commit() {
+    let project = shop_repository();
+    edit(&project, "site.yaml", "/bin/sh", "/bin/bash");
+    commit(&project);
+    assert_eq!(
+        discovered_changes(&project),
+        ["db-1 update user shop; shell: /bin/sh -> /bin/bash"]
+    );
+    git(&project, &["checkout", "--quiet", "-b", "topic"]);
+    project.run(0, "diff --detailed-exitcode");
+}
+
+#[test]
+fn a_playbook_that_reads_other_hosts_is_affected_by_them() {
+    let project = two_environments();
+    let expected = |change| {
+        [format!("db (ops/inventories/production/hosts) update file /clients; content: {change}")]
+    };
+    edit(&project, "ops/inventories/production/group_vars/web.yml", "443", "8443");
+    assert_eq!(discovered_changes(&project), expected("443 1 -> 8443 1"));
+    commit(&project);
+    edit(&project, "ops/inventories/production/hosts", "web-1", "web-1\nweb-2");
+    assert_eq!(
+        discovered_changes(&project),
+        ["db update file /clients; content: 8443 1 -> 8443 2", "web-2 create group shop; gid: 1"]
+    );
+}
+
+#[test]
+fn a_broken_playbook_blocks_no_other_and_undeclares_nothing() {
+    let project = shop_repository();
+    stage(
+        &project,
+        &[("site.yaml", "- hosts: [\n"), ("users.yaml", &playbook(" [group: {name: staff}]"))],
+    );
+    let report = run_json(&project, 3, "diff");
+    assert!(change_lines(&report).contains(&"db-1 create group staff".to_owned()), "{report}");
+    assert!(report["left"].is_null(), "{report}");
+    assert!(text(&report["review"]["new_problems"][0]["place"]).starts_with("site.yaml:"));
+}
+
+#[test]
+fn variables_lead_to_the_playbooks_that_use_them() {
+    let project = repository(&[
+        ("group_vars/all.yaml", "id: 1\ngid: '{{ id + 1 }}'\nbanner: texts/banner\n"),
+        ("texts/banner", "one"),
+        ("group.yaml", &playbook(" [group: {name: shop, gid: '{{ gid }}'}]")),
+        ("motd.yaml", &playbook(" [copy: {src: '{{ banner }}', dest: /etc/motd}]")),
+    ]);
+    for (file, old, new, expected) in [
+        ("group_vars/all.yaml", "id: 1", "id: 2", "group.yaml"),
+        ("texts/banner", "one", "two", "motd.yaml"),
+    ] {
+        edit(&project, file, old, new);
+        let report = run_json(&project, 0, "diff");
+        assert_eq!(
+            items(&report["review"]["scopes"][0]["playbooks"]).map(text).collect::<Vec<_>>(),
+            [expected]
+        );
+        assert_eq!(change_lines(&report).len(), 1, "{report}");
+        commit(&project);
+    }
+}
+
+#[test]
+fn a_named_base_keeps_the_default_playbook() {
+    let project = shop_repository();
+    stage(&project, &[("users.yaml", &playbook(" [group: {name: staff}]"))]);
+    let changes =
+        |options| change_lines(&run_json(&project, 0, &format!("diff -i hosts.yaml {options}")));
+    assert!(changes("--base HEAD").is_empty());
+    assert_eq!(changes("--base HEAD --affected"), ["db-1 create group staff"]);
+    assert_eq!(changes("--base HEAD site.yaml users.yaml"), ["db-1 create group staff"]);
+}
