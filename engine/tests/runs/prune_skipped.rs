@@ -77,3 +77,13 @@ fn an_undecided_resource_is_work_left_until_it_is_settled() {
     project.run(0, "drift -i hosts");
     assert_eq!(granted(&project), "ac");
 }
+
+#[test]
+fn an_edited_item_stays_although_another_item_mentions_it() {
+    let project = site("");
+    for (ops, sales, code) in [("ab", "", 0), ("a", "b", 2)] {
+        write_playbook(&project, &staff(GRANT, ops, sales).replace("id: a,", "id: a, manager: b,"));
+        project.run(code, PRUNE);
+    }
+    assert_eq!(granted(&project), "ab");
+}

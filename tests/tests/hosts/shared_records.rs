@@ -75,12 +75,9 @@ fn accounts_are_revoked_and_restored_despite_obstacles() {
     engine("root", &format!("tasks: [{users}, {data}]"), 0, "apply --yes");
 
     let moves = "tasks: [user: {name: idle, home: /srv/idle, move_home: true}]";
-    engine(
-        "root",
-        moves,
-        6,
-        "apply --yes -e {\"engine_protect\":[\"directory\\u0020/home/idle\"]}",
-    );
+    let rules = hosts.directory().join("rules.yaml");
+    std::fs::write(&rules, "all: {vars: {engine_protect: [directory /home/idle]}}").unwrap();
+    engine("root", moves, 6, &format!("apply --yes -i {}", rules.display()));
     hosts.sh(0, "test -d /home/idle && usermod -c Other edited && systemd-run -u job --uid busy -p Type=exec sleep 600");
     engine("root", &format!("tasks: [{data}]"), 3, "apply --yes --prune --prune-max 99");
     assert_eq!(

@@ -14,29 +14,38 @@ const MAX_VALUES: usize = 32;
 pub struct LoopItem {
     /// One for each loop; empty outside loops.
     ids: BTreeSet<String>,
-    /// One for each string and number; `None` if some are secret, or there are too many.
+    /// The field and value of each string and number; `None` if some are secret, or there are too many.
     #[serde(skip_serializing_if = "is_default")]
-    values: Option<BTreeSet<String>>,
+    values: Option<BTreeSet<(String, String)>>,
 }
 
 pub(super) fn short_digest(text: &str) -> String {
     digest(text)[..12].to_owned()
 }
 
-/// Collects strings and numbers, with `None` for a secret. A boolean names no resource.
-fn collect_values(value: &Value, values: &mut Vec<Option<String>>) {
+/// Collects strings and numbers with their fields, and `None` for a secret. A boolean names no
+/// resource.
+fn collect_values(field: &str, value: &Value, values: &mut Vec<Option<(String, String)>>) {
     match value {
         Value::Null | Value::Bool(_) => {}
         Value::Secret(_) | Value::Unknown(_) => values.push(None),
-        Value::List(items) => items.iter().for_each(|item| collect_values(item, values)),
+        Value::List(items) => {
+            for (index, item) in items.iter().enumerate() {
+                collect_values(&format!("{field}.{index}"), item, values);
+            }
+        }
         // The rest of a registered result differs between runs.
         Value::Map(fields) => {
             match fields.get("ansible_loop_var").and_then(|name| fields.get(name)) {
-                Some(item) => collect_values(item, values),
-                None => fields.values().for_each(|field| collect_values(field, values)),
+                Some(item) => collect_values(field, item, values),
+                None => {
+                    for (name, inner) in fields.iter() {
+                        collect_values(&format!("{field}.{name}"), inner, values);
+                    }
+                }
             }
         }
-        scalar => values.push(Some(scalar.to_string())),
+        scalar => values.push(Some((field.to_owned(), scalar.to_string()))),
     }
 }
 
@@ -44,10 +53,11 @@ impl LoopItem {
     /// Describes the items of nested loops. `is_hidden` is true for a task with `no_log`.
     pub fn new<'a>(items: impl Iterator<Item = &'a Value>, is_hidden: bool) -> LoopItem {
         let (mut ids, mut values) = (BTreeSet::new(), Vec::new());
-        for item in items {
+        for (depth, item) in items.enumerate() {
             let start = values.len();
-            collect_values(item, &mut values);
-            let public: Vec<&str> = values[start..].iter().flatten().map(String::as_str).collect();
+            collect_values(&depth.to_string(), item, &mut values);
+            let public: Vec<&str> =
+                values[start..].iter().flatten().map(|(_, text)| text.as_str()).collect();
             ids.insert(short_digest(&public.join("\0")));
         }
         if is_hidden || ids.is_empty() || values.len() > MAX_VALUES {
@@ -55,7 +65,12 @@ impl LoopItem {
         }
         LoopItem {
             ids,
-            values: values.iter().map(|text| text.as_deref().map(short_digest)).collect(),
+            values: values
+                .iter()
+                .map(|pair| {
+                    pair.as_ref().map(|(field, text)| (short_digest(field), short_digest(text)))
+                })
+                .collect(),
         }
     }
 
@@ -80,12 +95,13 @@ impl LoopItem {
         self.ids.len()
     }
 
-    /// Returns true if `third` has every value that this item shares with `other`.
+    /// Returns true if `third` has every value that this item shares with `other`, in the same
+    /// field. The fields of `other` may have been renamed.
     pub(super) fn shares_only_values_of(&self, other: &LoopItem, third: &LoopItem) -> bool {
         let (Some(own), Some(other), Some(third)) = (&self.values, &other.values, &third.values)
         else {
             return false;
         };
-        own.intersection(other).all(|value| third.contains(value))
+        own.difference(third).all(|(_, value)| other.iter().all(|(_, theirs)| theirs != value))
     }
 }

@@ -376,8 +376,7 @@ impl Run {
         };
         let result = if connection.kind == transport::ConnectionKind::Local {
             self.query_ledger::<()>(&(connection, None), query).await
-        } else if self.is_stopped()
-            || self.is_undo()
+        } else if self.is_undo()
             || self.is_destroy()
             || self.records.source.plays().any(overrides_connection)
         {
