@@ -74,14 +74,15 @@ fn accounts_are_revoked_and_restored_despite_obstacles() {
         "{user: {name: '{{ item }}', groups: sudo, append: true}, loop: [app, idle, edited, busy]}";
     engine("root", &format!("tasks: [{users}, {data}]"), 0, "apply --yes");
 
-    let moves = "tasks: [user: {name: idle, home: /srv/idle, move_home: true}]";
+    hosts.sh(0, "useradd -m keeper");
+    let moves = "tasks: [user: {name: keeper, home: /srv/keeper, move_home: true}]";
     let rules = hosts.directory().join("rules.yaml");
-    std::fs::write(&rules, "all: {vars: {engine_protect: [directory /home/idle]}}").unwrap();
-    engine("root", moves, 6, &format!("apply --yes -i {}", rules.display()));
-    hosts.sh(0, "test -d /home/idle && usermod -c Other edited && systemd-run -u job --uid busy -p Type=exec sleep 600");
+    std::fs::write(&rules, "all: {vars: {engine_protect: [directory /home/keeper]}}").unwrap();
+    engine("root", moves, 6, &format!("apply --yes --project move -i {}", rules.display()));
+    hosts.sh(0, "test -d /home/keeper && usermod -c Other edited && systemd-run -u job --uid busy -p Type=exec sleep 600");
     engine("root", &format!("tasks: [{data}]"), 3, "apply --yes --prune --prune-max 99");
     assert_eq!(
-        hosts.sh(0, "id -nG app; id -nG edited; id -nu busy; ! id idle"),
+        hosts.sh(0, "id -nG app; id -nG edited; id -nG busy; ! id idle"),
         "app\nedited\nbusy\n"
     );
 
@@ -109,7 +110,7 @@ fn records_survive_early_failures_clones_and_rollbacks() {
     bob("root", units, 0, "drift");
 
     // The records now look as if they came with the disk image of another host.
-    hosts.sh(0, r#"sed -i 's/"node-0"/"image"/g; s/"machine":"/&0/' /var/lib/engine/ledger.json"#);
+    hosts.sh(0, r#"sed -i 's/"shop","host":"node-0"/"shop","host":"image"/; s/"machine":"/&0/' /var/lib/engine/ledger.json && grep '"image"' /var/lib/engine/ledger.json"#);
     bob("root", "tasks: []", 0, "apply --yes --project shop --prune");
     hosts.sh(0, "! systemctl is-active job@1 && test ! -e /etc/systemd/system/job@.service");
 
@@ -117,7 +118,7 @@ fn records_survive_early_failures_clones_and_rollbacks() {
         hosts.sh(0, "echo 'AllowUsers nobody' >/root/draft");
         let lockout = "tasks: [copy: {src: /root/draft, dest: /etc/ssh/sshd_config.d/a.conf, remote_src: true}, \
             command: rm /root/draft, service: {name: ssh, state: restarted}]";
-        bob("root", lockout, 3, "apply --yes");
+        assert!(bob("root", lockout, 3, "apply --yes").contains(".saved"));
         bob("root", "tasks: [ping: ]", 0, "apply --yes");
         assert_eq!(
             hosts.sh(0, "cat /var/lib/engine/guards/*.saved/*/a.conf"),

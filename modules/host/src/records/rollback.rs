@@ -260,11 +260,8 @@ fn restored_resources(directory: &Path) -> Vec<String> {
     };
     names.dedup();
     let saved = directory.with_extension(SAVED_EXTENSION);
-    if saved.exists() {
-        store::queue_notice(format!(
-            "the rollback saved files that may have no other copy in {}",
-            saved.display()
-        ));
+    if let Some(name) = names.first_mut().filter(|_| saved.exists()) {
+        *name = format!("{name} (discarded files are saved in {})", saved.display());
     }
     names
 }

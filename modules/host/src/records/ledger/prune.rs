@@ -370,17 +370,18 @@ impl Ledger {
                 orphan.retention.take_if(|kept| kept.is_permanent);
             }
         }
-        // Memberships are removed with their user, but a modified user may be kept.
-        let removed = orphans.iter().filter(|orphan| {
-            orphan.retention.is_none()
-                && orphan.user().is_some_and(|user| {
-                    compare::user_profile(host, user)
-                        .is_ok_and(|profile| profile == orphan.entry.profile)
-                })
-        });
-        let users: HashSet<String> = removed.filter_map(Orphan::user).map(str::to_owned).collect();
-        orphans.retain(|orphan| {
-            orphan.kind() != membership::KIND || !users.contains(&orphan.change_name)
+        // A user's memberships are removed first, because a modified or busy user stays.
+        let users: HashSet<String> = orphans
+            .iter()
+            .filter(|orphan| orphan.retention.is_none())
+            .filter_map(Orphan::user)
+            .map(str::to_owned)
+            .collect();
+        orphans.retain_mut(|orphan| {
+            let is_of_leaver =
+                orphan.kind() == membership::KIND && users.contains(&orphan.change_name);
+            orphan.is_companion |= is_of_leaver;
+            !is_of_leaver || orphan.retention.is_none()
         });
         orphans.sort_by_cached_key(Orphan::removal_order);
         orphans
