@@ -24,6 +24,11 @@ class Change:
     kind: str
     name: str
 
+    @property
+    def resource(self) -> str:
+        """Return the kind and the name. A kind may have several words, so the output does not show where the name starts."""
+        return f"{self.kind} {self.name}"
+
 
 @dataclass
 class AllowanceUse:
@@ -34,6 +39,12 @@ class AllowanceUse:
     place: str
     change: str
 
+    def covers(self, change: Change) -> bool:
+        resource = self.change.rpartition(": to ")[0]
+        # Long names are shortened.
+        is_same = change.resource.startswith(resource[:-1]) if resource.endswith("…") else change.resource == resource
+        return is_same and (self.host, self.task) == (change.host, change.task)
+
 
 @dataclass
 class ApplyOutput:
@@ -41,6 +52,9 @@ class ApplyOutput:
     # The host and the task of each result with the status `changed`.
     changed_tasks: set[tuple[str, str]] = field(default_factory=set)
     allowance_uses: list[AllowanceUse] = field(default_factory=list)
+
+    def used_allowance(self, change: Change) -> bool:
+        return any(use.covers(change) for use in self.allowance_uses)
 
 
 def parse(text: str) -> ApplyOutput:

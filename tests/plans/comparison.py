@@ -66,6 +66,11 @@ def plan_rows(plan: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, dict[
             yield task, host, row
 
 
+def machine_rows(plan: dict[str, Any], names: set[str]) -> list[tuple[dict[str, Any], dict[str, Any]]]:
+    """Return each task that runs on the machine with these inventory names, and its result."""
+    return [(task, row) for task, host, row in plan_rows(plan) if row.get("delegate", host) in names]
+
+
 def row_entries(task: dict[str, Any], row: dict[str, Any]) -> Iterator[Entry]:
     changes = row.get("changes", [])
     # A conditional task lists its real changes if they are known, and otherwise a placeholder with the action `run`.
@@ -264,7 +269,7 @@ def compare(
 
     After a failed apply, look only for unplanned changes.
     """
-    rows = [(task, row) for task, host, row in plan_rows(plan) if row.get("delegate", host) in names]
+    rows = machine_rows(plan, names)
     entries = [entry for task, row in rows for entry in row_entries(task, row)]
     changes = changed_paths(before, after)
     coverage = Coverage(entries, before, after)
@@ -279,15 +284,14 @@ def compare(
     unknown_tasks = {entry.task for entry in entries if entry.kind == "unknown"}
     # A new package's file may be a link that a later task replaces, so that neither snapshot leads to its target.
     tasks_on_new_files = {task["name"] for task, row in rows if any(change.get("brought_by") for change in row.get("changes", []))}
-    allowed_tasks = {use.task for use in output.allowance_uses}
     # An allowed change has the same effects as a planned one.
-    allowed = [Entry(change.task, change.action, change.kind, change.name) for change in applied if change.task in allowed_tasks]
+    allowed = [Entry(change.task, change.action, change.kind, change.name) for change in applied if output.used_allowance(change)]
     allowance = Coverage(allowed, before, after)
     # A task's own change needs an entry for that path, even if the path belongs to a planned package.
     for task, path in reported:
         if path not in changes or coverage.names(path):
             continue
-        if task in allowed_tasks:
+        if allowance.names(path):
             findings = result.from_allowance
         elif task in tasks_on_new_files and coverage.explains(path):
             findings = result.not_verified

@@ -25,8 +25,7 @@ def is_matched_by_task(entry: Entry) -> bool:
 
 def compare_with_next_apply(plan: dict[str, Any], output: ApplyOutput) -> Observation:
     result = Observation()
-    # A kind may have several words, so the output does not show where the name starts.
-    applied_resources = {(change.host, f"{change.kind} {change.name}") for change in output.changes}
+    applied_resources = {(change.host, change.resource) for change in output.changes}
     planned_resources, planned_tasks = set(), set()
     seen = set()
     for task, host, row in plan_rows(plan):
@@ -45,7 +44,7 @@ def compare_with_next_apply(plan: dict[str, Any], output: ApplyOutput) -> Observ
                 result.observed_but_not_applied[subject] = entry.task + (f"; {row['reason']}" if row.get("reason") else "")
     result.observed_entries = len(seen)
     for change in output.changes:
-        is_listed = (change.host, f"{change.kind} {change.name}") in planned_resources or (change.host, change.task) in planned_tasks
+        is_listed = (change.host, change.resource) in planned_resources or (change.host, change.task) in planned_tasks
         if not is_listed and (change.host, change.task) in output.changed_tasks:
-            result.applied_but_not_observed[f"{change.host}: {change.action} {change.kind} {change.name}"] = change.task
+            result.applied_but_not_observed[f"{change.host}: {change.action} {change.resource}"] = change.task
     return result

@@ -18,6 +18,7 @@ from fleet import PROJECT_DIR, SUDO_USER, Fleet
 from observation import compare_with_next_apply
 from snapshot import WORK_DIR, Snapshot, changed_paths
 from undo_leftovers import LIST_FIREWALL, leftovers
+from unlisted import find_unlisted_changes
 
 ENGINE = f"{WORK_DIR}/bin/engine"
 # Long enough to expose a timestamp that was planned as certain.
@@ -205,8 +206,9 @@ class Verification:
         uses = {f"{use.host}: {use.change} ({use.place})": use.task for use in output.allowance_uses}
         self.result.setdefault("allowance_uses", {}).update(uses)
         for host, after in self.snapshots().items():
-            comparison = compare(plan, output, self.fleet.inventory_names(host), before[host], after, apply_succeeded=code == 0)
-            self.record(host, dataclasses.asdict(comparison))
+            names = self.fleet.inventory_names(host)
+            self.record(host, dataclasses.asdict(compare(plan, output, names, before[host], after, apply_succeeded=code == 0)))
+            self.record(host, dataclasses.asdict(find_unlisted_changes(plan, output, names, before[host], after)))
         return code
 
     def fail_and_repair(self) -> bool:
@@ -221,7 +223,7 @@ class Verification:
         if self.plan_and_apply() != 0:
             self.fail("apply")
             return False
-        if self.result["missing"] or self.result["unexplained"]:
+        if self.result["missing"] or self.result["unexplained"] or self.result["omitted"]:
             self.fail("compare")
         code, second_plan = self.plan("second-plan", [self.args.playbook, *self.args.engine_args])
         if code == 0 and second_plan:

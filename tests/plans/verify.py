@@ -11,7 +11,8 @@ Arguments after `--` are passed to `engine plan`. The project may contain these 
 
 Exits with 0 if the plan and its apply succeeded, the comparison found nothing and `engine drift` is silent, with 1 if not,
 and with 2 for invalid usage or if a host could not be set up. Changes in the second plan, and differences that `--observe`
-finds, are reported but are not failures.
+finds, are reported but are not failures. Each use of the allowance is reported. It is a failure if it removes something that
+the host had during the plan, or if it creates something that the task should have found missing during the plan.
 """
 
 from __future__ import annotations
