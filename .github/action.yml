@@ -2,22 +2,37 @@ name: engine
 description: Show what a pull request changes on your hosts as a comment, or apply a reviewed plan
 inputs:
   command:
-    description: "Command to run: `diff`, `plan`, `apply`, or `comment` to post the report of the workflow run that triggered this one"
+    description: "Command to run: `diff`, `plan`, `apply`, `install` to only install, or `comment` to post the report of the workflow run that triggered this one"
     default: plan
+  working-directory:
+    description: Directory of the Ansible project. Other paths are relative to it
+    default: .
   inventory:
-    description: Inventory to use for `diff` and `plan`
-    default: hosts.yaml
-  playbook:
-    description: Playbook to use for `diff` and `plan`; defaults to site.yaml
+    description: Inventories for `diff` and `plan`, one per line; defaults to hosts.yaml if it exists, or else to those of ansible.cfg
     default: ""
+  playbook:
+    description: Playbooks for `diff` and `plan`, one per line; defaults to site.yaml
+    default: ""
+  requirements:
+    description: Requirements files to install, one per line, or `auto` for those in the project's directory, roles/ and collections/
+    default: ""
+  cache:
+    description: Whether to cache the build of engine and the downloaded requirements (`true` or `false`)
+    default: "false"
+  allow-unreachable:
+    description: Whether `plan` succeeds if hosts are unreachable (`true` or `false`). The apply skips those hosts, and then fails
+    default: "false"
   environment:
-    description: Name that identifies the comment and the artifact, such as `production`; by default derived from `inventory` and `playbook`
+    description: Name that identifies the comment and the artifact, such as `production`; by default derived from `working-directory`, `inventory` and `playbook`
     default: ""
   base:
     description: Revision to compare with. For `diff` of a pull request's merge commit, the default is the target branch
     default: ""
   snapshot:
     description: Snapshot file for `diff`; if the file does not exist, `diff` runs without it
+    default: ""
+  snapshot-artifact:
+    description: Name of an artifact of the default branch that contains snapshot.json. If there is one, it replaces `snapshot`
     default: ""
   arguments:
     description: Additional arguments for `engine diff`, `engine plan` or `engine apply`. Bash evaluates them, so never pass untrusted input
@@ -82,26 +97,88 @@ runs:
         ENVIRONMENT: ${{ inputs.environment }}
         INVENTORY: ${{ inputs.inventory }}
         PLAYBOOK: ${{ inputs.playbook }}
+        DIRECTORY: ${{ inputs.working-directory }}
       run: bash "$GITHUB_ACTION_PATH/action/prepare.sh"
-    - name: Install
+    - name: Choose the version
+      id: version
       if: inputs.command != 'comment'
       shell: bash
       env:
         RELEASES: ${{ github.server_url }}/${{ github.action_repository }}/releases
         VERSION: ${{ inputs.version }}
         REF: ${{ github.action_ref }}
+        CACHE: ${{ inputs.cache }}
+      run: bash "$GITHUB_ACTION_PATH/action/version.sh"
+    - name: Restore engine
+      id: engine-cache
+      if: steps.version.outputs.cache-key != ''
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        key: ${{ steps.version.outputs.cache-key }}
+        path: ${{ runner.temp }}/engine
+    - name: Install
+      if: inputs.command != 'comment'
+      shell: bash
+      env:
+        RELEASE_URL: ${{ steps.version.outputs.release-url }}
+        VERSION: ${{ steps.version.outputs.version }}
         SHA256: ${{ inputs.sha256 }}
+        IS_CACHED: ${{ steps.engine-cache.outputs.cache-hit }}
       run: bash "$GITHUB_ACTION_PATH/action/install.sh"
+    # Saving now keeps the build if the job fails, and keeps the project's files from affecting it.
+    - name: Save engine
+      if: steps.version.outputs.cache-key != '' && steps.engine-cache.outputs.cache-hit != 'true'
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        key: ${{ steps.version.outputs.cache-key }}
+        path: ${{ runner.temp }}/engine
+    - name: Restore requirements
+      id: requirements-cache
+      if: inputs.command != 'comment' && inputs.requirements != '' && inputs.cache == 'true'
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        key: engine-requirements-${{ hashFiles('**/requirements*.y*ml', '**/requirements*.lock') }}
+        path: ${{ runner.temp }}/engine-downloads
+    - name: Install requirements
+      id: requirements
+      if: inputs.command != 'comment' && inputs.requirements != ''
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        COMMAND: ${{ inputs.command }}
+        REQUIREMENTS: ${{ inputs.requirements }}
+        XDG_CACHE_HOME: ${{ runner.temp }}/engine-downloads
+      run: bash "$GITHUB_ACTION_PATH/action/requirements.sh"
+    - name: Save requirements
+      if: inputs.cache == 'true' && steps.requirements.outputs.has-downloads == 'true' && steps.requirements-cache.outputs.cache-hit != 'true'
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        key: ${{ steps.requirements-cache.outputs.cache-primary-key }}
+        path: ${{ runner.temp }}/engine-downloads
+    - name: Download the snapshot
+      id: snapshot
+      if: inputs.command == 'diff' && inputs.snapshot-artifact != ''
+      shell: bash
+      env:
+        GH_TOKEN: ${{ inputs.token }}
+        GH_ENTERPRISE_TOKEN: ${{ inputs.token }}
+        REPOSITORY: ${{ github.repository }}
+        DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+        ARTIFACT: ${{ inputs.snapshot-artifact }}
+        REPORT: ${{ steps.prepare.outputs.report }}
+      run: bash "$GITHUB_ACTION_PATH/action/snapshot.sh"
     - name: Plan
       id: plan
       if: inputs.command == 'plan' || inputs.command == 'diff'
       shell: bash
+      working-directory: ${{ inputs.working-directory }}
       env:
         COMMAND: ${{ inputs.command }}
         INVENTORY: ${{ inputs.inventory }}
         PLAYBOOK: ${{ inputs.playbook }}
         BASE: ${{ inputs.base }}
-        SNAPSHOT: ${{ inputs.snapshot }}
+        SNAPSHOT: ${{ steps.snapshot.outputs.file || inputs.snapshot }}
+        ALLOW_UNREACHABLE: ${{ inputs.allow-unreachable }}
         ARGUMENTS: ${{ inputs.arguments }}
         PLAN: ${{ inputs.plan }}
         REPORT: ${{ steps.prepare.outputs.report }}
@@ -120,7 +197,7 @@ runs:
     - name: Comment
       if: >-
         ${{ !cancelled() && steps.prepare.outputs.report != '' && (inputs.command == 'comment' ||
-        inputs.command != 'apply' && inputs.comment == 'true' && github.event.pull_request.number) }}
+        (inputs.command == 'diff' || inputs.command == 'plan') && inputs.comment == 'true' && github.event.pull_request.number) }}
       shell: bash
       env:
         GH_TOKEN: ${{ inputs.token }}
@@ -139,6 +216,7 @@ runs:
     - name: Apply
       if: inputs.command == 'apply'
       shell: bash
+      working-directory: ${{ inputs.working-directory }}
       env:
         ARGUMENTS: ${{ inputs.arguments }}
         PLAN: ${{ inputs.plan }}

@@ -1,12 +1,16 @@
-# GitLab CI jobs for engine. Include this file and extend the four jobs, as engine/docs/ci.md shows.
-# The image needs engine, git, ssh, curl and jq.
+# GitLab CI jobs for engine. Include this file and extend its jobs, as engine/docs/review.md and engine/docs/ci.md show.
+# Except for .engine-review, the image needs engine, git, ssh, curl and jq.
 
 .engine:
   variables:
     # Identifies the note and the snapshot. Use only letters, digits, hyphens and underscores.
     ENGINE_ENVIRONMENT: production
-    ENGINE_INVENTORY: hosts.yaml
+    # The Ansible project's directory. Other paths are relative to it.
+    ENGINE_DIRECTORY: .
+    # These three take one path per line.
+    ENGINE_INVENTORY: ""
     ENGINE_PLAYBOOK: ""
+    ENGINE_REQUIREMENTS: ""
     # The shell evaluates these arguments, so never include untrusted input.
     ENGINE_ARGUMENTS: ""
 
@@ -14,7 +18,116 @@
   script: &engine-setup |
     work=$(mktemp -d)
     snapshot_url=$CI_API_V4_URL/projects/${CI_MERGE_REQUEST_PROJECT_ID:-$CI_PROJECT_ID}/packages/generic/engine-snapshot/$ENGINE_ENVIRONMENT/snapshot.json
+    report=$PWD/engine-report
+    # Artifacts and caches must be in the checkout, but are not changes to it.
+    if [ -d .git ]; then mkdir -p .git/info && printf '\n%s\n' /engine-report/ /.engine-cache/ >>.git/info/exclude; fi
+    cd "$ENGINE_DIRECTORY" || exit
+    # Docker runners make the checkout world-writable, and ansible.cfg is then read only if it is named.
+    if [ -f ansible.cfg ]; then export ANSIBLE_CONFIG="${ANSIBLE_CONFIG:-./ansible.cfg}"; fi
+    if [ -z "$ENGINE_INVENTORY" ] && [ -e hosts.yaml ]; then ENGINE_INVENTORY=hosts.yaml; fi
+    if [ "$ENGINE_REQUIREMENTS" = auto ]; then
+      ENGINE_REQUIREMENTS=$(ls requirements.y*ml roles/requirements.y*ml collections/requirements.y*ml 2>/dev/null || true)
+    fi
     eval "set -- $ENGINE_ARGUMENTS"
+
+    # Prints each line that is not empty, with a prefix.
+    lines() { # PREFIX TEXT
+      printf '%s\n' "$2" | sed -e '/^$/d' -e "s/^/$1/"
+    }
+
+    # Runs engine with the lines of a text as its first arguments.
+    engine_with() ( # COMMAND TEXT [ARGUMENT...]
+      command=$1 text=$2
+      shift 2
+      set -f
+      IFS='
+    '
+      # shellcheck disable=SC2086 # It is split into lines.
+      engine "$command" $text "$@"
+    )
+
+    sources=$(lines --inventory= "$ENGINE_INVENTORY" && lines '' "$ENGINE_PLAYBOOK")
+
+.engine-requirements:
+  script: &engine-requirements |
+    [ -z "$ENGINE_REQUIREMENTS" ] || engine_with install "$(lines --requirements= "$ENGINE_REQUIREMENTS")"
+
+# These functions need `token` and `work`.
+.engine-note-functions:
+  script: &engine-note-functions |
+    project=$CI_API_V4_URL/projects/${CI_MERGE_REQUEST_PROJECT_ID:-$CI_PROJECT_ID}
+    marker="<!-- engine environment: $ENGINE_ENVIRONMENT -->"
+    max_attempts=5
+    max_wait_seconds=900
+    max_report_bytes=900000
+
+    response_header() { # NAME
+      tr -d '\r' <"$work/headers" | grep -i "^$1:" | tail -n 1 | cut -d ' ' -f 2-
+    }
+
+    # Sends a request, sets `status`, and saves the response in $work/body.
+    request() { # METHOD URL [CURL_ARGUMENT...]
+      attempt=1
+      while :; do
+        # Unlike PRIVATE-TOKEN, this header is not forwarded if a download redirects to object storage.
+        status=$(curl -sSL --max-time 120 --max-filesize 50M -H "Authorization: Bearer $token" \
+          -D "$work/headers" -o "$work/body" -w '%{http_code}' -X "$@") || status=000
+        case $1:$status in
+          *:2??) return 0 ;;
+          # Some rate limits send no Retry-After. They are counted per minute.
+          *:429) delay=$(response_header retry-after) || true ;;
+          # A POST may have taken effect, so repeating it could create a second note.
+          GET:5?? | GET:000 | PUT:5?? | PUT:000) delay=$((1 << attempt)) ;;
+          *) break ;;
+        esac
+        if [ $attempt = $max_attempts ] || [ "${delay:=60}" -gt $max_wait_seconds ]; then break; fi
+        sleep "$delay"
+        attempt=$((attempt + 1))
+      done
+      echo "$1 $2: HTTP $status" >&2
+      return 1
+    }
+
+    # Prints the items of every page of a list.
+    list() { # URL
+      url=$1
+      while [ -n "$url" ]; do
+        request GET "$url" && jq -c '.[]' "$work/body" || return
+        url=$(response_header link | sed -n 's/.*<\([^>]*\)>; rel="next".*/\1/p') || true
+      done
+    }
+
+    find_user() {
+      request GET "$CI_API_V4_URL/user" && user=$(jq .id "$work/body")
+    }
+
+    # Saves a merge request in $work/merge-request, and sets `sha` to its latest commit.
+    find_merge_request() { # IID
+      notes=$project/merge_requests/$1/notes
+      request GET "$project/merge_requests/$1" && cp "$work/body" "$work/merge-request" && sha=$(jq -r .sha "$work/merge-request")
+    }
+
+    # Sets `note` to the ID of the environment's note, if there is one, and `state` to the line that names `sha` and `job`.
+    find_note() {
+      list "$notes?per_page=100&sort=asc" >"$work/notes" || return
+      # Anyone can write the marker, so the author must match too.
+      jq -s --argjson user "$user" --arg marker "$marker" \
+        'map(select(.author.id == $user and (.body | split("\n")[1]) == $marker))[0] // empty' "$work/notes" >"$work/note"
+      note=$(jq -r .id "$work/note")
+      state="<!-- commit $sha, job ${job:-none} -->"
+    }
+
+    # Creates or updates the note from $work/report.
+    write_note() {
+      {
+        printf '%s\n' '<!-- engine plan -->' "$marker" "$state"
+        # A branch controls the report, and GitLab would run a line such as `/merge` as a quick action of the token's user.
+        tr -d '\000\r' <"$work/report" | sed -e '1{/^<!-- engine plan -->$/d;}' -e 's|^/|\\/|'
+        printf '\n%s\n' "\`$ENGINE_ENVIRONMENT\` at $sha${job:+ · [Job and HTML report]($job_url)}"
+      } | jq -Rs '{body: .}' >"$work/payload"
+      if [ -n "$note" ]; then set -- PUT "$notes/$note"; else set -- POST "$notes"; fi
+      request "$@" -H 'Content-Type: application/json' --data-binary "@$work/payload"
+    }
 
 # Runs for every merge request, including those from forks. It needs no secrets.
 .engine-diff:
@@ -26,7 +139,11 @@
   interruptible: true
   script:
     - *engine-setup
-    - |
+    - &engine-diff |
+      # One private role must not prevent the report. Unlike `engine install`, this adds no lock file to the branch.
+      lines '' "$ENGINE_REQUIREMENTS" | while read -r file; do
+        engine galaxy install --ignore-errors -r "$file" </dev/null || echo "warning: some requirements are not installed, so more results are unknown"
+      done
       # The first variable is set only if the checkout is the result of merging into that commit.
       base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
       if curl -fsSL --retry 4 -H "JOB-TOKEN: $CI_JOB_TOKEN" -o "$work/snapshot.json" "$snapshot_url"; then
@@ -34,18 +151,56 @@
       else
         echo "warning: no snapshot is available, so more results are unknown"
       fi
-      set -- -i "$ENGINE_INVENTORY" --base "$base" ${ENGINE_PLAYBOOK:+"$ENGINE_PLAYBOOK"} "$@"
-      rm -rf engine-report && mkdir engine-report
-      echo "${CI_MERGE_REQUEST_SOURCE_BRANCH_SHA:-$CI_COMMIT_SHA}" >engine-report/commit
+      rm -rf "$report" && mkdir "$report"
+      echo "${CI_MERGE_REQUEST_SOURCE_BRANCH_SHA:-$CI_COMMIT_SHA}" >"$report/commit"
       code=0
-      engine diff "$@" || code=$?
-      engine diff "$@" --format markdown >engine-report/plan.md 2>/dev/null || [ $? = $code ]
-      engine diff "$@" --format html >engine-report/plan.html 2>/dev/null || [ $? = $code ]
-      [ $code = 0 ] || exit $code
+      engine_with diff "$sources" --base "$base" --report "markdown=$report/plan.md" --report "html=$report/plan.html" "$@" || code=$?
+    - '[ $code = 0 ] || exit $code'
   artifacts:
     when: always
     expose_as: engine diff
     paths: [engine-report/]
+
+# Like .engine-diff, but also installs engine and the requirements, and posts the note if the pipeline has ENGINE_REVIEW_TOKEN.
+# Any branch can write this cache, so never use it in a job that can reach the hosts.
+.engine-review:
+  extends: .engine-diff
+  image: rust:1
+  variables:
+    ENGINE_REQUIREMENTS: auto
+    ENGINE_ARGUMENTS: --affected
+  cache:
+    key: engine-review-$ENGINE_COMMIT
+    paths: [.engine-cache/]
+    when: always
+  script:
+    - |
+      export XDG_CACHE_HOME="$PWD/.engine-cache"
+      build=$XDG_CACHE_HOME/$ENGINE_COMMIT-$(uname -m)
+      PATH=$PATH:$build/bin
+      if ! command -v engine >/dev/null; then
+        : "${ENGINE_REPOSITORY:?set it to the git URL of engine}" "${ENGINE_COMMIT:?set it to a full commit ID of engine}"
+        # In the checkout, the project's rust-toolchain.toml would control the build.
+        (cd / && cargo install --locked --root "$build" --git "$ENGINE_REPOSITORY" --rev "$ENGINE_COMMIT" engine)
+      fi
+    - *engine-setup
+    - *engine-diff
+    - *engine-note-functions
+    - |
+      token=$ENGINE_REVIEW_TOKEN job=$CI_JOB_ID job_url=$CI_JOB_URL
+      if [ -z "$token" ]; then
+        echo "No note is posted, because this pipeline has no ENGINE_REVIEW_TOKEN. The merge request links to the report."
+      else
+        command -v jq >/dev/null || { apt-get update -qq && apt-get install -qq jq; }
+        printf '%s\n' '### No report for this commit' '' "The job's log shows why." >"$work/report"
+        [ ! -s "$report/plan.md" ] || cp "$report/plan.md" "$work/report"
+        find_user
+        find_merge_request "$CI_MERGE_REQUEST_IID"
+        find_note
+        # A slow job must not replace the report of a newer commit.
+        [ "$sha" != "$(cat "$report/commit")" ] || write_note
+      fi
+      [ $code = 0 ] || exit $code
 
 # Copies the reports of the job ENGINE_DIFF_JOB into notes on all open merge requests. A job token cannot write notes, and a branch can
 # read every variable of its own pipeline, so this job runs on a schedule on the default branch, with the protected variable ENGINE_NOTES_TOKEN.
@@ -60,49 +215,10 @@
   script:
     - |
       : "${ENGINE_NOTES_TOKEN:?set it to an access token with the api scope and the Reporter role}"
+      token=$ENGINE_NOTES_TOKEN
       work=$(mktemp -d)
-      project=$CI_API_V4_URL/projects/$CI_PROJECT_ID
-      marker="<!-- engine environment: $ENGINE_ENVIRONMENT -->"
-      max_attempts=5
-      max_wait_seconds=900
-      max_report_bytes=900000
-
-      response_header() { # NAME
-        tr -d '\r' <"$work/headers" | grep -i "^$1:" | tail -n 1 | cut -d ' ' -f 2-
-      }
-
-      # Sends a request, sets `status`, and saves the response in $work/body.
-      request() { # METHOD URL [CURL_ARGUMENT...]
-        attempt=1
-        while :; do
-          # Unlike PRIVATE-TOKEN, this header is not forwarded if a download redirects to object storage.
-          status=$(curl -sSL --max-time 120 --max-filesize 50M -H "Authorization: Bearer $ENGINE_NOTES_TOKEN" \
-            -D "$work/headers" -o "$work/body" -w '%{http_code}' -X "$@") || status=000
-          case $1:$status in
-            *:2??) return 0 ;;
-            # Some rate limits send no Retry-After. They are counted per minute.
-            *:429) delay=$(response_header retry-after) || true ;;
-            # A POST may have taken effect, so repeating it could create a second note.
-            GET:5?? | GET:000 | PUT:5?? | PUT:000) delay=$((1 << attempt)) ;;
-            *) break ;;
-          esac
-          if [ $attempt = $max_attempts ] || [ "${delay:=60}" -gt $max_wait_seconds ]; then break; fi
-          sleep "$delay"
-          attempt=$((attempt + 1))
-        done
-        echo "$1 $2: HTTP $status" >&2
-        return 1
-      }
-
-      # Prints the items of every page of a list.
-      list() { # URL
-        url=$1
-        while [ -n "$url" ]; do
-          request GET "$url" && jq -c '.[]' "$work/body" || return
-          url=$(response_header link | sed -n 's/.*<\([^>]*\)>; rel="next".*/\1/p') || true
-        done
-      }
-
+    - *engine-note-functions
+    - |
       # True if the last request failed because the item does not exist, or is in a fork that the token cannot read.
       is_unavailable() {
         [ "$status" = 403 ] || [ "$status" = 404 ]
@@ -129,32 +245,15 @@
       }
 
       update_note() { # IID
-        notes=$project/merge_requests/$1/notes
-        request GET "$project/merge_requests/$1" && cp "$work/body" "$work/merge-request" || return
-        sha=$(jq -r .sha "$work/merge-request")
-        find_job || return
-        list "$notes?per_page=100&sort=asc" >"$work/notes" || return
-        # Anyone can write the marker, so the author must match too.
-        jq -s --argjson user "$user" --arg marker "$marker" \
-          'map(select(.author.id == $user and (.body | split("\n")[1]) == $marker))[0] // empty' "$work/notes" >"$work/note"
-        note=$(jq -r .id "$work/note")
-        state="<!-- commit $sha, job ${job:-none} -->"
+        find_merge_request "$1" && find_job && find_note || return
         if [ -z "$note$job" ] || [ "$(jq -r '.body | split("\n")[2]' "$work/note")" = "$state" ]; then return 0; fi
 
         printf '%s\n' '### No report for this commit' '' 'The diff job has not finished, or failed before it wrote a report.' >"$work/report"
         [ -z "$job" ] || download_report || return
-        {
-          printf '%s\n' '<!-- engine plan -->' "$marker" "$state"
-          # A branch controls the report, and GitLab would run a line such as `/merge` as a quick action of the token's user.
-          tr -d '\000\r' <"$work/report" | sed -e '1{/^<!-- engine plan -->$/d;}' -e 's|^/|\\/|'
-          printf '\n%s\n' "\`$ENGINE_ENVIRONMENT\` at $sha${job:+ · [Job and HTML report]($job_url)}"
-        } | jq -Rs '{body: .}' >"$work/payload"
-        if [ -n "$note" ]; then set -- PUT "$notes/$note"; else set -- POST "$notes"; fi
-        request "$@" -H 'Content-Type: application/json' --data-binary "@$work/payload"
+        write_note
       }
 
-      request GET "$CI_API_V4_URL/user"
-      user=$(jq .id "$work/body")
+      find_user
       list "$project/merge_requests?state=opened&per_page=100" >"$work/merge-requests"
       failed=''
       # One merge request with a locked discussion must not block the others.
@@ -173,15 +272,17 @@
   environment:
     name: $ENGINE_ENVIRONMENT
     action: prepare
+  # If a host is unreachable, the plan can still be applied to the others.
+  allow_failure:
+    exit_codes: [4]
   script:
     - *engine-setup
+    - *engine-requirements
     - |
-      # The first pipeline of a branch reports a previous commit of all zeros.
-      case $CI_COMMIT_BEFORE_SHA in *[!0]*) set -- "$@" --base "$CI_COMMIT_BEFORE_SHA" ;; esac
-      rm -rf engine-report && mkdir engine-report
+      rm -rf "$report" && mkdir "$report"
       code=0
-      engine plan -i "$ENGINE_INVENTORY" --out engine-report/plan.json ${ENGINE_PLAYBOOK:+"$ENGINE_PLAYBOOK"} "$@" || code=$?
-      [ ! -f engine-report/plan.json ] || engine show engine-report/plan.json --format html >engine-report/plan.html
+      engine_with plan "$sources" --base-last-applied --out "$report/plan.json" "$@" || code=$?
+      [ ! -f "$report/plan.json" ] || engine show "$report/plan.json" --format html >"$report/plan.html"
       [ $code = 0 ] || exit $code
   artifacts:
     when: always
@@ -198,9 +299,14 @@
   resource_group: engine-apply-$ENGINE_ENVIRONMENT
   script:
     - *engine-setup
+    - *engine-requirements
     - |
       # engine refuses a plan that another user owns or can write, which is how runners may extract artifacts.
-      (umask 077 && cat engine-report/plan.json >"$work/plan.json")
-      engine apply --yes "$work/plan.json" "$@"
-      engine plan -i "$ENGINE_INVENTORY" --record "$work/snapshot.json" ${ENGINE_PLAYBOOK:+"$ENGINE_PLAYBOOK"} "$@"
+      (umask 077 && cat "$report/plan.json" >"$work/plan.json")
+      code=0
+      engine apply --yes "$work/plan.json" "$@" || code=$?
+      # An unreachable host (exit code 4) fails the job, but the other hosts are still recorded.
+      [ $code = 0 ] || [ $code = 4 ] || exit $code
+      engine_with plan "$sources" --record "$work/snapshot.json" "$@" || [ $? = 4 ]
       curl -fsS --retry 4 -H "JOB-TOKEN: $CI_JOB_TOKEN" --upload-file "$work/snapshot.json" "$snapshot_url"
+      [ $code = 0 ] || exit $code

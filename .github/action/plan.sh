@@ -4,6 +4,7 @@ set -eo pipefail
 
 # Leaves room for the lines that comment.sh adds, within GitHub's limit of 65,536 characters.
 MAX_REPORT_BYTES=60000
+EXIT_UNREACHABLE=4
 
 arguments=()
 # shellcheck disable=SC2153 # action.yml sets ARGUMENTS.
@@ -30,17 +31,11 @@ if [ "$COMMAND" = diff ]; then
   fi
 fi
 
-arguments=(-i "$INVENTORY" ${BASE:+--base "$BASE"} ${PLAYBOOK:+"$PLAYBOOK"} "${arguments[@]}")
-
-render() { # FORMAT
-  local options=(--format "$1" --max-bytes "$MAX_REPORT_BYTES")
-  if [ "$COMMAND" = plan ]; then
-    engine show "$PLAN" "${options[@]}"
-  else
-    # A diff cannot be saved, so it is evaluated again.
-    engine diff "${arguments[@]}" "${options[@]}" 2>/dev/null || [ $? = "$code" ]
-  fi
-}
+if [ -z "$INVENTORY" ] && [ -e hosts.yaml ]; then INVENTORY=hosts.yaml; fi
+sources=()
+while read -r line; do sources+=(${line:+-i "$line"}); done <<<"$INVENTORY"
+while read -r line; do sources+=(${line:+"$line"}); done <<<"$PLAYBOOK"
+arguments=("${sources[@]}" ${BASE:+--base "$BASE"} "${arguments[@]}")
 
 # An existing file must not pass for the result of a run that fails early.
 rm -f -- "$PLAN"
@@ -48,19 +43,23 @@ code=0
 if [ "$COMMAND" = plan ]; then
   engine plan --out "$PLAN" "${arguments[@]}" || code=$?
 else
-  engine diff --format json "${arguments[@]}" >"$PLAN" || code=$?
+  engine diff --format json --report "markdown=$REPORT/plan.md" --report "html=$REPORT/plan.html" --max-bytes $MAX_REPORT_BYTES \
+    "${arguments[@]}" >"$PLAN" || code=$?
 fi
 echo "exit-code=$code" >>"$GITHUB_OUTPUT"
 if [[ $GITHUB_REF =~ ^refs/pull/([0-9]+)/ ]]; then echo "${BASH_REMATCH[1]}" >"$REPORT/pull-request"; fi
 
 if [ -s "$PLAN" ]; then
-  render markdown >"$REPORT/plan.md"
-  render html >"$REPORT/plan.html"
+  if [ "$COMMAND" = plan ]; then
+    engine show "$PLAN" --format markdown --max-bytes $MAX_REPORT_BYTES >"$REPORT/plan.md"
+    engine show "$PLAN" --format html >"$REPORT/plan.html"
+  fi
   # This avoids jq, which self-hosted runners may lack. Only top-level fields are indented by two spaces.
   awk -F '[": ,]+' -v command="$COMMAND" '
     /^  "/ { field = $2; next }
     field == "totals" && /^    "/ { print $2 "=" $3; if ($2 ~ /^(create|update|delete|run|unknown)$/) changes += $3 }
     field == "left" && command == "diff" { changes++ }
+    field == "review" && $2 == "status" && $3 != "no_effects" { changes++ }
     END { print "changes=" (changes ? "true" : "false") }
   ' "$PLAN" >>"$GITHUB_OUTPUT"
 else
@@ -73,4 +72,8 @@ The workflow run's log shows the error.
 END
 fi
 cat "$REPORT/plan.md" >>"$GITHUB_STEP_SUMMARY"
+if [ $code = $EXIT_UNREACHABLE ] && [ "$ALLOW_UNREACHABLE" = true ] && [ -s "$PLAN" ]; then
+  echo "::warning::Some hosts are unreachable, so applying this plan skips them"
+  exit 0
+fi
 exit $code

@@ -4,16 +4,17 @@ set -euo pipefail
 export LC_ALL=C
 
 case $COMMAND in
-  diff | plan | apply | comment) ;;
+  diff | plan | apply | install | comment) ;;
   *)
-    printf '::error::Unknown command %q; use diff, plan, apply or comment\n' "$COMMAND"
+    printf '::error::Unknown command %q; use diff, plan, apply, install or comment\n' "$COMMAND"
     exit 1
     ;;
 esac
 
 # The name is used in an HTML comment, a URL and a path.
 if [ -z "$ENVIRONMENT" ]; then
-  sources=$INVENTORY${PLAYBOOK:+ $PLAYBOOK}
+  sources=${INVENTORY:-hosts.yaml}${PLAYBOOK:+ $PLAYBOOK}
+  [ "$DIRECTORY" = . ] || sources="$DIRECTORY $sources"
   readable=${sources//[^A-Za-z0-9._]/-}
   ENVIRONMENT=${readable:0:60}-$(cksum <<<"$sources" | cut -d ' ' -f 1)
 elif [[ ! $ENVIRONMENT =~ ^[A-Za-z0-9._-]+$ ]]; then

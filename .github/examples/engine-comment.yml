@@ -1,4 +1,5 @@
-# Posts the report of engine-diff.yml. This workflow can write to pull requests, so it must never check out or run their code.
+# Posts the report of engine-diff.yml for pull requests from forks.
+# This workflow can write to pull requests, so it must never check out or run their code.
 name: engine comment
 on:
   workflow_run:

@@ -1,14 +1,22 @@
-# Plans merged commits on the real hosts, and applies the plan once a reviewer approves it.
-# Store SSH_KEY and KNOWN_HOSTS in both environments, and restrict both to the branch main. Require reviewers for `production`.
+# Plans each merged commit on the real hosts. To approve a plan, run this workflow manually with the ID from the plan's summary.
+# A push never applies, because most GitHub subscriptions cannot require reviewers for a private repository's environments.
+# Store SSH_KEY and KNOWN_HOSTS in both environments, and restrict both to the branch main.
 name: engine deploy
 on:
   push:
     branches: [main]
+  workflow_dispatch:
+    inputs:
+      plan:
+        description: ID of the reviewed plan
+        required: true
 permissions:
   contents: read
+  actions: read
 concurrency: engine-deploy
 jobs:
   plan:
+    if: github.event_name == 'push'
     runs-on: ubuntu-latest
     environment: production-plan
     steps:
@@ -28,19 +36,48 @@ jobs:
         with:
           inventory: hosts.yaml
           environment: production
-          base: ${{ github.event.before }}
-          arguments: --private-key "$RUNNER_TEMP/key"
+          requirements: auto
+          cache: true
+          allow-unreachable: true
+          plan: ${{ runner.temp }}/plan.json
+          arguments: --base-last-applied --private-key "$RUNNER_TEMP/key"
       - uses: actions/upload-artifact@v6
+        id: upload
         with:
           name: plan-production
-          path: plan.json
+          path: ${{ runner.temp }}/plan.json
+      - name: Show how to approve the plan
+        env:
+          PLAN_ID: ${{ steps.upload.outputs.artifact-id }}
+        run: echo "To apply this plan, run \`gh workflow run engine-deploy.yml -f plan=$PLAN_ID\`." >>"$GITHUB_STEP_SUMMARY"
   apply:
-    needs: plan
+    if: github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     environment: production
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - name: Download the approved plan
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_ENTERPRISE_TOKEN: ${{ github.token }}
+          API: ${{ github.api_url }}/repos/${{ github.repository }}/actions
+          PLAN_ID: ${{ inputs.plan }}
+        run: |
+          [[ $PLAN_ID =~ ^[0-9]+$ ]] || { echo "::error::A plan's ID is a number"; exit 1; }
+          # Any pull request can upload an artifact with the same name.
+          artifact=$(gh api "$API/artifacts/$PLAN_ID" --jq '"\(.workflow_run.id) \(.name)"')
+          origin=$(gh api "$API/runs/${artifact%% *}" --jq '"\(.event) \(.head_branch) \(.head_sha)"')
+          if [ "${artifact#* } $origin" != "plan-production push main $GITHUB_SHA" ]; then
+            echo "::error::$PLAN_ID is not a plan of the latest commit on main"
+            exit 1
+          fi
+          umask 077
+          gh api "$API/artifacts/$PLAN_ID/zip" >"$RUNNER_TEMP/plan.zip"
+          unzip -p "$RUNNER_TEMP/plan.zip" plan.json >"$RUNNER_TEMP/plan.json"
       - name: Set up SSH
+        id: ssh
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
           KNOWN_HOSTS: ${{ secrets.KNOWN_HOSTS }}
@@ -49,16 +86,20 @@ jobs:
           mkdir -p ~/.ssh
           echo "$SSH_KEY" >"$RUNNER_TEMP/key"
           echo "$KNOWN_HOSTS" >>~/.ssh/known_hosts
-      - uses: actions/download-artifact@v7
-        with:
-          name: plan-production
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: apply
+          requirements: auto
+          cache: true
+          plan: ${{ runner.temp }}/plan.json
           arguments: --private-key "$RUNNER_TEMP/key"
+      # An unreachable host (exit code 4) fails the apply, but the other hosts are still recorded.
       - name: Record a snapshot for later diffs
-        run: engine plan -i hosts.yaml --private-key "$RUNNER_TEMP/key" --record snapshot.json
+        id: record
+        if: ${{ !cancelled() && steps.ssh.outcome == 'success' }}
+        run: engine plan -i hosts.yaml --private-key "$RUNNER_TEMP/key" --record "$RUNNER_TEMP/snapshot.json" || [ $? = 4 ]
       - uses: actions/upload-artifact@v6
+        if: ${{ !cancelled() && steps.record.outcome == 'success' }}
         with:
           name: snapshot-production
-          path: snapshot.json
+          path: ${{ runner.temp }}/snapshot.json

@@ -1,33 +1,30 @@
-# Runs on every pull request, including those from forks. The job has no secrets, and its token is read-only.
+# Comments on each pull request with what it changes on the hosts. It needs no secrets.
+# A fork's token is read-only, so its report is only in the job summary unless you add engine-comment.yml.
 name: engine diff
-on: pull_request
+on:
+  pull_request:
+  # Pull requests share only the caches that the default branch has saved.
+  push:
+    branches: [main]
 permissions:
   contents: read
   actions: read
-concurrency:
-  group: engine-diff-${{ github.ref }}
-  cancel-in-progress: true
+  pull-requests: write
+concurrency: engine-diff-${{ github.ref }}
 jobs:
   diff:
     runs-on: ubuntu-latest
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 2
           persist-credentials: false
-      - name: Download the snapshot of the last deployment
-        # Before the first deployment, or once the artifact has expired, the diff runs without a snapshot.
-        continue-on-error: true
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: |
-          # `--event push` excludes runs from forks whose branch is also named main.
-          run=$(gh run list --workflow engine-deploy.yml --branch main --event push --status success --limit 1 --json databaseId --jq '.[].databaseId')
-          [ -z "$run" ] || gh run download "$run" --name snapshot-production --dir "$RUNNER_TEMP/snapshot"
       - uses: OWNER/engine/.github@COMMIT
         with:
-          command: diff
-          inventory: hosts.yaml
+          command: ${{ github.event_name == 'push' && 'install' || 'diff' }}
+          arguments: --affected
           environment: production
-          snapshot: ${{ runner.temp }}/snapshot/snapshot.json
-          comment: false
+          requirements: auto
+          cache: true
+          snapshot-artifact: snapshot-production

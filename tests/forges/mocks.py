@@ -1,6 +1,6 @@
 """Loopback mocks of the parts of GitHub's and GitLab's REST APIs that the CI integrations use.
 
-They follow GitHub's pages on issue comments, pull requests, artifacts, pagination and rate limits, and GitLab's pages on
+They follow GitHub's pages on issue comments, pull requests, workflow runs, artifacts, pagination and rate limits, and GitLab's pages on
 notes, merge requests, jobs, job artifacts, generic packages, pagination, rate limits and quick actions.
 """
 
@@ -149,6 +149,7 @@ class GitHub(Forge):
         self.pulls: dict[int, dict[str, Any]] = {}
         self.comments: list[dict[str, Any]] = []
         self.artifacts: list[dict[str, Any]] = []
+        self.runs: dict[int, dict[str, Any]] = {}
         self._archives: dict[int, bytes] = {}
 
     def push(self, number: int, sha: str, label: str = "ops:feature") -> None:
@@ -158,13 +159,20 @@ class GitHub(Forge):
         self.comments.append({"id": 3_000_000_000 + len(self.comments), "issue_url": f"issues/{number}", "user": user, "body": body})
         return self.comments[-1]
 
+    def add_run(self, run_id: int, event: str, branch: str, sha: str, is_fork: bool = False) -> None:
+        repositories = {"repository": {"id": 1}, "head_repository": {"id": 2 if is_fork else 1}}
+        self.runs[run_id] = {"id": run_id, "event": event, "head_branch": branch, "head_sha": sha, **repositories}
+
     def add_artifact(self, run_id: int, name: str, files: dict[str, bytes]) -> int:
         archive = io.BytesIO()
         with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED) as writer:
             for path, content in files.items():
                 writer.writestr(path, content)
         artifact_id = 500 + len(self.artifacts)
-        self.artifacts.append({"id": artifact_id, "name": name, "expired": False, "workflow_run": {"id": run_id}})
+        run = self.runs[run_id]
+        origin = {key: run[key] for key in ("id", "head_branch", "head_sha")}
+        origin.update(repository_id=run["repository"]["id"], head_repository_id=run["head_repository"]["id"])
+        self.artifacts.append({"id": artifact_id, "name": name, "expired": False, "workflow_run": origin})
         self._archives[artifact_id] = archive.getvalue()
         return artifact_id
 
@@ -184,8 +192,12 @@ class GitHub(Forge):
             return Response(200, self.pulls[int(match[1])])
         if match := re.fullmatch(r"GET (issues/\d+)/comments", line):
             return self.page(request, [comment for comment in self.comments if comment["issue_url"] == match[1]])
-        if match := re.fullmatch(r"GET actions/runs/(\d+)/artifacts", line):
-            found = [artifact for artifact in self.artifacts if artifact["workflow_run"]["id"] == int(match[1])]
+        if (match := re.fullmatch(r"GET actions/runs/(\d+)", line)) and int(match[1]) in self.runs:
+            return Response(200, self.runs[int(match[1])])
+        if (match := re.fullmatch(r"GET actions/artifacts/(\d+)", line)) and int(match[1]) in self._archives:
+            return Response(200, next(artifact for artifact in self.artifacts if artifact["id"] == int(match[1])))
+        if match := re.fullmatch(r"GET actions(?:/runs/(\d+))?/artifacts", line):
+            found = [artifact for artifact in reversed(self.artifacts) if not match[1] or artifact["workflow_run"]["id"] == int(match[1])]
             found = [artifact for artifact in found if request.query.get("name") in (None, artifact["name"])]
             page = self.page(request, found)
             return Response(200, {"total_count": len(found), "artifacts": page.body}, page.headers)

@@ -1,4 +1,4 @@
-"""Runs .github/action.yml with the real `gh` against a mock of GitHub."""
+"""Runs .github/action.yml and the example workflows with the real `gh` against a mock of GitHub."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import hashlib
 import io
 import os
 import re
+import shutil
 import tarfile
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -20,14 +21,20 @@ MARKER = "<!-- engine plan -->\n<!-- engine environment: production -->\n"
 
 def evaluate(expression: str, context: dict[str, str]) -> Any:
     """Evaluate the subset of GitHub's expressions that the action uses. No job is ever cancelled."""
-    expression = re.sub(r"\b(inputs|github|steps)\.[\w.-]+", lambda name: f"context.get('{name[0]}', '')", expression)
+    expression = re.sub(r"\b(inputs|github|steps|runner|secrets)\.[\w.-]+", lambda name: f"context.get('{name[0]}', '')", expression)
     for operator, python in (("!cancelled()", "True"), ("&&", "and"), ("||", "or"), ("${{", "("), ("}}", ")")):
         expression = expression.replace(operator, python)
-    return eval(expression, {"context": context})
+
+    def hash_files(*patterns: str) -> str:
+        paths = sorted(path for pattern in patterns for path in Path(context["github.workspace"]).glob(pattern))
+        return hashlib.sha256(b"".join(path.read_bytes() for path in paths)).hexdigest() if paths else ""
+
+    return eval(expression, {"context": context, "hashFiles": hash_files})
 
 
 def interpolate(text: Any, context: dict[str, str]) -> str:
-    return re.sub(r"\$\{\{.*?\}\}", lambda expression: str(evaluate(expression[0], context)), str(text))
+    text = str(text).lower() if isinstance(text, bool) else str(text)
+    return re.sub(r"\$\{\{.*?\}\}", lambda expression: str(evaluate(expression[0], context)), text)
 
 
 @dataclass
@@ -45,11 +52,14 @@ class ActionTest(WorkspaceTest):
         self.github = GitHub(self.sleeps)
         self.addCleanup(self.github.close)
         self.event: dict[str, str] = {}
+        self.caches: dict[tuple[str, str], Path] = {}
         self.open_pull_request(self.base)
 
     def open_pull_request(self, sha: str, owner: str = "ops") -> None:
         self.github.push(7, sha, f"{owner}:feature")
+        self.github.add_run(RUN_ID, "pull_request", "feature", sha, is_fork=owner != "ops")
         self.event = {
+            "event_name": "pull_request",
             "event.pull_request.number": "7",
             "event.pull_request.head.sha": sha,
             "event.pull_request.head.repo.full_name": f"{owner}/shop",
@@ -61,53 +71,119 @@ class ActionTest(WorkspaceTest):
     def complete_workflow_run(self, sha: str) -> None:
         fields = {"id": str(RUN_ID), "head_sha": sha, "head_branch": "feature", "head_repository.full_name": "eve/shop"}
         self.event = {f"event.workflow_run.{name}": value for name, value in fields.items()}
-        self.event.update(token="workflow-token", run_id=str(RUN_ID + 1), ref="refs/heads/main")
+        self.event.update(event_name="workflow_run", token="workflow-token", run_id=str(RUN_ID + 1), ref="refs/heads/main")
+
+    def trigger_on_main(self, event: str) -> None:
+        run_id = max(self.github.runs) + 1
+        self.github.add_run(run_id, event, "main", self.git("rev-parse", "HEAD"))
+        self.event = {"event_name": event, "token": "workflow-token", "run_id": str(run_id), "ref": "refs/heads/main"}
+
+    def merge(self, sha: str, owner: str = "eve") -> None:
+        """Check out the merge commit that GitHub creates for a pull request, by default from a fork."""
+        self.git("checkout", "-q", "--detach", self.base)
+        self.git("merge", "-q", "--no-ff", "-m", "Merge", sha)
+        self.open_pull_request(sha, owner)
 
     def action(self, code: int = 0, **inputs: str) -> Job:
         """Run the action's steps as a runner does, and check the job's exit code."""
-        action = load_yaml(REPOSITORY / ".github/action.yml")
-        github = {"repository": "ops/shop", "server_url": self.github.storage.url, "action_repository": "tools/engine", **self.event}
-        context = {f"github.{name}": value for name, value in github.items()}
+        job = Job()
+        job.code = self.run_action({name.replace("_", "-"): value for name, value in inputs.items()}, job)
+        self.assertEqual(job.code, code, job.log)
+        return job
+
+    def workflow(self, name: str, code: int = 0, **inputs: str) -> Job:
+        """Run the only job of an example workflow that the event starts, on a fresh runner."""
+        context = {**self.context(), **{f"inputs.{key}": value for key, value in inputs.items()}}
+        jobs = load_yaml(REPOSITORY / ".github/examples" / name)["jobs"].values()
+        (steps,) = (job["steps"] for job in jobs if evaluate(job.get("if", "True"), context))
+        shutil.rmtree(self.root / "temp")
+        (self.root / "temp").mkdir()
+        job = Job()
+        job.code = self.run_steps(steps, context, job)
+        self.assertEqual(job.code, code, job.log)
+        return job
+
+    def context(self) -> dict[str, str]:
+        github = {
+            "repository": "ops/shop",
+            "event.repository.default_branch": "main",
+            "server_url": self.github.storage.url,
+            "api_url": self.github.api.url,
+            "action_repository": "tools/engine",
+            "action_path": str(REPOSITORY / ".github"),
+            "workspace": str(self.checkout),
+            "sha": self.git("rev-parse", "HEAD"),
+            **self.event,
+        }
+        return {"runner.temp": str(self.root / "temp"), **{f"github.{name}": value for name, value in github.items()}}
+
+    def run_action(self, inputs: dict[str, str], job: Job) -> int:
+        action, context = load_yaml(REPOSITORY / ".github/action.yml"), self.context()
         self.assertLessEqual(set(inputs), set(action["inputs"]))
         for name, declared in action["inputs"].items():
             context[f"inputs.{name}"] = inputs.get(name, interpolate(declared["default"], context))
+        code = self.run_steps(action["runs"]["steps"], context, job)
+        job.outputs = {name: interpolate(output["value"], context) for name, output in action["outputs"].items()}
+        return code
+
+    def run_steps(self, steps: list[dict[str, Any]], context: dict[str, str], job: Job) -> int:
+        first_failure = 0
+        for step in steps:
+            condition = step.get("if", "True")
+            if (first_failure and "cancelled()" not in condition) or not evaluate(condition, context):
+                continue
+            inputs = {name: interpolate(value, context) for name, value in step.get("with", {}).items()}
+            if "run" in step:
+                code, outputs = self.run_script(step, context, job)
+            elif step["uses"] == "OWNER/engine/.github@COMMIT":
+                code, outputs = self.run_action(inputs, job), job.outputs
+            else:
+                code, outputs = 0, self.run_standard_action(step["uses"].split("@")[0], inputs)
+            first_failure = first_failure or code
+            context[f"steps.{step.get('id')}.outcome"] = "failure" if code else "success"
+            context.update({f"steps.{step.get('id')}.outputs.{name}": value for name, value in outputs.items()})
+        return first_failure
+
+    def run_script(self, step: dict[str, Any], context: dict[str, str], job: Job) -> tuple[int, dict[str, str]]:
         files = {name: self.root / name for name in ("GITHUB_OUTPUT", "GITHUB_PATH", "GITHUB_STEP_SUMMARY")}
         for path in files.values():
             path.write_text("")
+        exported = ("action_path", "api_url", "event_name", "ref", "server_url", "sha")
         variables = {
             **{name: str(path) for name, path in files.items()},
-            "GITHUB_ACTION_PATH": str(REPOSITORY / ".github"),
-            "GITHUB_API_URL": self.github.api.url,
-            "GITHUB_SERVER_URL": github["server_url"],
-            "GITHUB_REF": github["ref"],
-            "GITHUB_SHA": github.get("sha") or self.git("rev-parse", "HEAD"),
-            "RUNNER_TEMP": str(self.root / "temp"),
+            **{f"GITHUB_{name.upper()}": context[f"github.{name}"] for name in exported},
+            **{name: interpolate(value, context) for name, value in step.get("env", {}).items()},
+            "PATH": os.pathsep.join([*job.added_path.split(), self.environment["PATH"]]),
+            "RUNNER_TEMP": context["runner.temp"],
             "GH_NO_UPDATE_NOTIFIER": "1",
             "DO_NOT_TRACK": "1",
         }
-        job = Job()
-        for step in action["runs"]["steps"]:
-            condition = step.get("if", "True")
-            if (job.code and "cancelled()" not in condition) or not evaluate(condition, context):
-                continue
-            if "uses" in step:
-                self.assertRegex(step["uses"], r"^actions/upload-artifact@[0-9a-f]{40}$")
-                name, directory = (interpolate(step["with"][key], context) for key in ("name", "path"))
-                artifact = self.github.add_artifact(RUN_ID, name, {path.name: path.read_bytes() for path in Path(directory).iterdir()})
-                context[f"steps.{step['id']}.outputs.artifact-url"] = f"{github['server_url']}/ops/shop/actions/runs/{RUN_ID}/artifacts/{artifact}"
-                continue
-            files["GITHUB_OUTPUT"].write_text("")
-            own = {name: interpolate(value, context) for name, value in step["env"].items()}
-            own["PATH"] = os.pathsep.join([*files["GITHUB_PATH"].read_text().split(), self.environment["PATH"]])
-            step_code, log = self.shell(["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", step["run"]], {**variables, **own})
-            job.code, job.log = job.code or step_code, job.log + log
-            for line in files["GITHUB_OUTPUT"].read_text().splitlines():
-                name, value = line.split("=", 1)
-                context[f"steps.{step['id']}.outputs.{name}"] = value
-        job.summary, job.added_path = files["GITHUB_STEP_SUMMARY"].read_text(), files["GITHUB_PATH"].read_text().strip()
-        job.outputs = {name: interpolate(output["value"], context) for name, output in action["outputs"].items()}
-        self.assertEqual(job.code, code, job.log)
-        return job
+        flags = ["--noprofile", "--norc", "-eo", "pipefail"] if "shell" in step else ["-e"]
+        code, log = self.shell(["bash", *flags, "-c", step["run"]], variables, interpolate(step.get("working-directory", "."), context))
+        job.log += log
+        job.summary += files["GITHUB_STEP_SUMMARY"].read_text()
+        job.added_path += files["GITHUB_PATH"].read_text()
+        return code, dict(line.split("=", 1) for line in files["GITHUB_OUTPUT"].read_text().splitlines())
+
+    def run_standard_action(self, name: str, inputs: dict[str, str]) -> dict[str, str]:
+        """Imitate one of GitHub's own actions, and return its outputs."""
+        if name == "actions/checkout":
+            self.git("clean", "-qffdx")
+            return {}
+        path, ref, run_id = Path(inputs["path"]), self.event["ref"], int(self.event["run_id"])
+        if name == "actions/cache/save":
+            self.caches[ref, inputs["key"]] = shutil.copytree(path, self.root / f"cache-{len(self.caches)}")
+            return {}
+        if name == "actions/cache/restore":
+            # A run can read only the caches of its own ref and of the default branch.
+            cache = self.caches.get((ref, inputs["key"])) or self.caches.get(("refs/heads/main", inputs["key"]))
+            if cache:
+                shutil.copytree(cache, path, dirs_exist_ok=True)
+            return {"cache-hit": "true" if cache else "", "cache-primary-key": inputs["key"]}
+        self.assertEqual(name, "actions/upload-artifact")
+        files = {file.name: file.read_bytes() for file in (path.iterdir() if path.is_dir() else [path])}
+        artifact = self.github.add_artifact(run_id, inputs["name"], files)
+        return {"artifact-id": str(artifact), "artifact-url": f"{self.github.storage.url}/ops/shop/actions/runs/{run_id}/artifacts/{artifact}"}
 
     def only_comment(self) -> str:
         self.assertEqual(len(self.github.comments), 1)
@@ -148,6 +224,18 @@ class Plan(ActionTest):
         self.uninstall_engine()
         self.assertIn("404", self.action(code=22, version="v9.9.9").log)
         self.assertIn("No report for this commit", self.only_comment())
+
+    def test_project_in_a_directory_with_two_playbooks(self) -> None:
+        self.open_pull_request(self.commit_ansible_project("ansible", self.github.storage.url, self.github.files))
+        job = self.action(working_directory="ansible", playbook="web shop.yml\nlogs.yml\n", requirements="requirements.yml")
+        self.assertEqual(job.outputs["create"], "2")
+        self.action(command="apply", working_directory="ansible")
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+
+    def test_other_actions_are_pinned(self) -> None:
+        for step in load_yaml(REPOSITORY / ".github/action.yml")["runs"]["steps"]:
+            if "uses" in step:
+                self.assertRegex(step["uses"], r"^actions/[a-z/-]+@[0-9a-f]{40}$")
 
     def test_invalid_inputs(self) -> None:
         self.assertIn("::error::Unknown command aply", self.action(code=1, command="aply").log)
@@ -253,12 +341,6 @@ class Forks(ActionTest):
 
 
 class Diff(ActionTest):
-    def merge(self, sha: str) -> None:
-        """Check out the merge commit that GitHub creates for a pull request from a fork."""
-        self.git("checkout", "-q", "--detach", self.base)
-        self.git("merge", "-q", "--no-ff", "-m", "Merge", sha)
-        self.open_pull_request(sha, owner="eve")
-
     def test_recommended_flow_for_a_fork(self) -> None:
         snapshot = str(self.root / "snapshot.json")
         self.assertEqual(self.shell(["engine", "plan", "-i", "hosts.yaml", "--record", snapshot], {})[0], 0)
@@ -286,11 +368,86 @@ class Diff(ActionTest):
         self.merge(self.commit_playbook("- {hosts: web, tasks: []}"))
         self.assertEqual(self.action(command="diff", comment="false").outputs["changes"], "true")
 
+    def test_changed_setting_is_a_change(self) -> None:
+        self.merge(self.commit_playbook((self.checkout / "site.yaml").read_text().replace('"tasks"', '"serial": 1, "tasks"')))
+        self.assertEqual(self.action(command="diff", comment="false").outputs["changes"], "true")
+
     def test_base_is_required_for_other_checkouts(self) -> None:
         self.open_pull_request(self.commit("colour = green"))
         self.event["sha"] = "f" * 40
         self.assertIn("Set the base input", self.action(code=1, command="diff").log)
         self.assertEqual(self.action(command="diff", base=self.base).outputs["changes"], "false")
+
+
+class ReviewWorkflow(ActionTest):
+    def test_pull_request_reuses_the_build_and_downloads_of_main(self) -> None:
+        self.commit_ansible_project(".", self.github.storage.url, self.github.files)
+        self.assertEqual(self.shell(["engine", "install"], {})[0], 0)
+        self.base = self.commit_files({"requirements.lock": (self.checkout / "requirements.lock").read_text()})
+        self.replace_cargo()
+        self.trigger_on_main("push")
+        self.workflow("engine-diff.yml")
+        self.github.files.clear()
+        self.merge(self.commit_files({"group_vars/web.yml": "colour: red\n"}), owner="ops")
+        self.workflow("engine-diff.yml")
+        self.assertIn("+colour = red", self.only_comment())
+        self.assertEqual((self.count_calls("cargo install"), self.count_calls("engine diff")), (1, 1))
+
+    def test_fork_with_an_unavailable_role_gets_a_report(self) -> None:
+        self.base = self.commit_ansible_project(".", self.github.storage.url, {})
+        self.merge(self.commit_files({"logs.yml": (self.checkout / "logs.yml").read_text().replace("/logs", "/journal")}))
+        self.assertIn("/journal", self.workflow("engine-diff.yml").summary)
+        self.assertEqual(self.github.comments, [])
+        self.event["event_name"] = "pull_request_target"
+        self.assertIn("use pull_request", self.workflow("engine-diff.yml", code=1).log)
+
+    def test_snapshot_comes_from_the_default_branch(self) -> None:
+        snapshot = self.root / "snapshot.json"
+        self.assertEqual(self.shell(["engine", "plan", "-i", "hosts.yaml", "--record", str(snapshot)], {})[0], 0)
+        uploads = [("main", False, b"Outdated"), ("main", False, snapshot.read_bytes()), ("main", True, b"Fork"), ("test", False, b"Branch")]
+        for run_id, (branch, is_fork, content) in enumerate(uploads):
+            self.github.add_run(run_id, "pull_request" if is_fork else "push", branch, self.base, is_fork)
+            self.github.add_artifact(run_id, "snapshot-production", {"snapshot.json": content})
+        self.merge(self.commit("colour = red on {{ ansible_facts.system }}"))
+        self.assertIn("red on Linux", self.workflow("engine-diff.yml").summary)
+
+
+class DeployWorkflow(ActionTest):
+    """No environment has required reviewers."""
+
+    def plan(self) -> str:
+        self.trigger_on_main("push")
+        return str(re.findall(r"-f plan=(\d+)", self.workflow("engine-deploy.yml").summary)[0])
+
+    def approve(self, plan: str, code: int = 0) -> str:
+        self.trigger_on_main("workflow_dispatch")
+        return self.workflow("engine-deploy.yml", code, plan=plan).log
+
+    def test_only_an_approved_plan_of_the_latest_commit_is_applied(self) -> None:
+        outdated = self.plan()
+        sha = self.commit("colour = red")
+        latest = self.plan()
+        self.github.add_run(1, "pull_request", "main", sha, is_fork=True)
+        from_fork = self.github.add_artifact(1, "plan-production", {"plan.json": (self.root / "temp/plan.json").read_bytes()})
+        for plan in (outdated, str(from_fork)):
+            self.assertIn("is not a plan of the latest commit", self.approve(plan, code=1))
+        self.assertIn("is a number", self.approve("latest", code=1))
+        self.assertFalse(self.target.exists())
+        self.approve(latest)
+        self.assertEqual(self.target.read_text(), "colour = red\n")
+
+    def test_requirements_are_installed_for_both_jobs(self) -> None:
+        self.commit_ansible_project(".", self.github.storage.url, self.github.files)
+        self.commit_files({"hosts.yaml": self.git("show", "HEAD^:hosts.yaml"), "site.yaml": "- {hosts: web, roles: [shop]}"})
+        self.approve(self.plan())
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+
+    def test_unreachable_host_does_not_block_the_others(self) -> None:
+        self.commit_unreachable_host()
+        self.action(code=4, comment="false")
+        self.approve(self.plan(), code=4)
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+        self.assertEqual(self.github.artifacts[-1]["name"], "snapshot-production")
 
 
 class Install(ActionTest):

@@ -23,11 +23,15 @@ class TemplateTest(WorkspaceTest):
         self.addCleanup(self.gitlab.close)
         self.template = load_yaml(REPOSITORY / ".gitlab/engine.yml")
 
+    def job_variables(self, name: str) -> dict[str, str]:
+        job = self.template[name]
+        return {**(self.job_variables(job["extends"]) if "extends" in job else {}), **job.get("variables", {})}
+
     def job(self, name: str, code: int = 0, **variables: str) -> str:
         """Run a job's script, check its exit code and return its log."""
         job = self.template[name]
         predefined = {"CI_API_V4_URL": f"{self.gitlab.api.url}/api/v4", "CI_PROJECT_ID": "5", "CI_JOB_TOKEN": "job-token"}
-        variables = {**predefined, **self.template[job["extends"]]["variables"], **job.get("variables", {}), **variables}
+        variables = {**predefined, **self.job_variables(name), **variables}
         actual, log = self.shell([*self.SHELL.split(), "-c", "\n".join(job["script"])], variables)
         self.assertEqual(actual, code, log)
         return log
@@ -125,7 +129,7 @@ class Flow(TemplateTest):
         return log
 
     def test_deploy_then_review_then_deploy(self) -> None:
-        self.job(".engine-plan", CI_COMMIT_BEFORE_SHA="0" * 40)
+        self.job(".engine-plan")
         self.assertFalse(self.target.exists())
         (self.checkout / "engine-report/plan.json").chmod(0o666)
         self.job(".engine-apply")
@@ -133,21 +137,85 @@ class Flow(TemplateTest):
 
         self.diff(self.commit("colour = red on {{ ansible_facts.system }}"))
         self.assertIn("red on Linux", self.only_note())
-        self.job(".engine-plan", CI_COMMIT_BEFORE_SHA=self.base)
+        self.commit_files({"README": "The previous commit was not deployed"})
+        log = self.job(".engine-plan")
+        self.assertIn(f"Base: {self.base[:7]}", log)
+        self.assertNotIn("Drift", log)
         self.job(".engine-apply")
         self.assertEqual(self.target.read_text(), "colour = red on Linux\n")
 
     def test_failures_replace_the_report(self) -> None:
         self.assertIn("no snapshot is available", self.diff(self.commit("colour = {{ shop_colour }}"), code=3))
         self.assertIn("shop_colour", self.only_note())
-        self.diff(self.commit_playbook("- hosts: ["), code=1)
+        self.diff(self.commit_playbook("- hosts: ["), code=3)
+        self.assertIn("site.yaml", self.only_note())
+        self.assertNotIn("shop_colour", self.only_note())
+        self.base = SHA
+        self.diff(self.commit("colour = red"), code=1)
         self.assertIn("No report for this commit", self.only_note())
+
+    def test_world_writable_project_in_a_directory(self) -> None:
+        self.commit_ansible_project("ansible", self.gitlab.storage.url, self.gitlab.files)
+        self.shell(["chmod", "-R", "a+w", "."], {})
+        for name in (".engine-plan", ".engine-apply"):
+            self.job(name, ENGINE_DIRECTORY="ansible", ENGINE_PLAYBOOK="web shop.yml\nlogs.yml\n", ENGINE_REQUIREMENTS="auto")
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+        self.assertTrue((self.root / "logs").is_dir())
+
+    def test_unreachable_host_does_not_block_the_others(self) -> None:
+        self.commit_unreachable_host()
+        (allowed_code,) = self.template[".engine-plan"]["allow_failure"]["exit_codes"]
+        self.job(".engine-plan", allowed_code)
+        self.job(".engine-apply", code=4)
+        self.assertEqual((self.target.read_text(), len(self.gitlab.packages)), ("colour = green\n", 1))
+
+
+class Review(TemplateTest):
+    def review(self, sha: str, code: int = 0, token: str = "notes-token") -> str:
+        self.git("clean", "-qffdx", *(f"--exclude={path}" for path in self.template[".engine-review"]["cache"]["paths"]))
+        self.shell(["chmod", "-R", "a+w", "."], {})
+        variables = {
+            "CI_COMMIT_SHA": sha,
+            "CI_MERGE_REQUEST_DIFF_BASE_SHA": self.base,
+            "CI_MERGE_REQUEST_IID": "1",
+            "CI_JOB_ID": "9000",
+            "CI_JOB_URL": f"{self.gitlab.api.url}/-/jobs/9000",
+            "ENGINE_REPOSITORY": str(REPOSITORY),
+            "ENGINE_COMMIT": SHA,
+            "ENGINE_REVIEW_TOKEN": token,
+        }
+        return self.job(".engine-review", code, **variables)
+
+    def test_builds_once_and_evaluates_once_per_push(self) -> None:
+        self.base = self.commit_ansible_project(".", self.gitlab.storage.url, self.gitlab.files)
+        self.replace_cargo()
+        for colour in ("red", "blue"):
+            sha = self.commit_files({"group_vars/web.yml": f"colour: {colour}\n"})
+            self.gitlab.push(1, sha)
+            self.review(sha)
+            self.assertIn(f"+colour = {colour}", self.only_note())
+        self.assertEqual((self.count_calls("cargo install"), self.count_calls("engine diff")), (1, 2))
+
+    def test_mistake_is_posted_only_with_a_token_and_for_the_latest_commit(self) -> None:
+        sha = self.commit("colour = {{ shop_colour }}")
+        self.gitlab.push(1, NEXT_SHA)
+        self.review(sha, code=3)
+        self.gitlab.push(1, sha)
+        self.assertIn("No note is posted", self.review(sha, code=3, token=""))
+        self.assertIn("HTTP 401", self.review(sha, code=1, token="expired"))
+        self.assertEqual(self.gitlab.writes(), [])
+        self.review(sha, code=3)
+        self.assertIn("shop_colour", self.only_note())
+
+
+class ReviewInSh(Review):
+    SHELL = "sh -e"
 
 
 class Lint(TemplateTest):
     def test_scripts_are_posix_shell(self) -> None:
         self.assertTrue(shutil.which("shellcheck"), "install shellcheck")
-        for name in (".engine-diff", ".engine-notes", ".engine-plan", ".engine-apply"):
+        for name in (".engine-diff", ".engine-review", ".engine-notes", ".engine-plan", ".engine-apply"):
             script = "\n".join(self.template[name]["script"])
             # The plan job does not use the shared variable `snapshot_url`.
             process = subprocess.run(["shellcheck", "-s", "sh", "-e", "SC2034", "-"], input=script, capture_output=True, text=True, check=False)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import functools
+import io
 import json
 import os
 import shutil
 import subprocess
+import tarfile
 import tempfile
 import unittest
 from pathlib import Path
@@ -60,6 +62,49 @@ class WorkspaceTest(unittest.TestCase):
         (self.bin / name).write_text(f"#!/bin/sh\n{script}\n")
         (self.bin / name).chmod(0o755)
 
+    def replace_cargo(self) -> None:
+        """Uninstall engine, and add a `cargo` that installs it again. Both append their first argument to the file `calls`."""
+        self.uninstall_engine()
+        log = f'echo "$(basename "$0") $1" >>"{self.root}/calls"'
+        self.add_program("built", f'{log}; exec "{ENGINE}" "$@"')
+        self.add_program("cargo", f'{log}; while [ "$1" != --root ]; do shift; done; install -D "{self.bin}/built" "$2/bin/engine"')
+
+    def count_calls(self, call: str) -> int:
+        return (self.root / "calls").read_text().splitlines().count(call)
+
+    def commit_files(self, files: dict[str, str]) -> str:
+        for name, text in files.items():
+            (self.checkout / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.checkout / name).write_text(text)
+        self.git("add", *files)
+        self.git("commit", "-q", "-m", "Change files")
+        return self.git("rev-parse", "HEAD")
+
+    def commit_ansible_project(self, directory: str, storage_url: str, storage: dict[str, bytes]) -> str:
+        """Replace the project with one that has an ansible.cfg, two playbooks, and a role to download that writes `colour`."""
+        tasks = json.dumps([{"copy": {"dest": str(self.target), "content": "colour = {{ colour }}\n"}}]).encode()
+        archive = io.BytesIO()
+        with tarfile.open(fileobj=archive, mode="w:gz") as writer:
+            for name, content in {"shop/tasks/main.yml": tasks, "shop/meta/main.yml": b"{}"}.items():
+                member = tarfile.TarInfo(name)
+                member.size = len(content)
+                writer.addfile(member, io.BytesIO(content))
+        storage["/shop.tar.gz"] = archive.getvalue()
+        self.git("rm", "-q", "hosts.yaml", "site.yaml")
+        files = {
+            "ansible.cfg": "[defaults]\ninventory = machines\nroles_path = vendor\n",
+            "machines": "[web]\nweb-1 ansible_connection=local\n",
+            "group_vars/web.yml": "colour: green\n",
+            "requirements.yml": json.dumps({"roles": [{"name": "shop", "src": f"{storage_url}/shop.tar.gz"}]}),
+            "web shop.yml": "- {hosts: web, roles: [shop]}\n",
+            "logs.yml": json.dumps([{"hosts": "web", "tasks": [{"file": {"path": str(self.root / "logs"), "state": "directory"}}]}]),
+        }
+        return self.commit_files({f"{directory}/{name}": text for name, text in files.items()})
+
+    def commit_unreachable_host(self) -> str:
+        self.add_program("ssh", "echo 'ssh: connect to host 127.0.0.1 port 22: Connection refused' >&2; exit 255")
+        return self.commit_files({"hosts.yaml": "web: {hosts: {web-1: {ansible_connection: local}, web-2: {ansible_host: 127.0.0.1}}}\n"})
+
     def git(self, *arguments: str) -> str:
         command = ["git", "-c", "user.name=Ann", "-c", "user.email=ann@example.org", *arguments]
         return subprocess.check_output(command, cwd=self.checkout, env=self.environment, text=True).strip()
@@ -75,11 +120,11 @@ class WorkspaceTest(unittest.TestCase):
         self.git("commit", "-q", "--allow-empty", "-m", "Change the playbook")
         return self.git("rev-parse", "HEAD")
 
-    def shell(self, command: list[str], variables: dict[str, str]) -> tuple[int, str]:
+    def shell(self, command: list[str], variables: dict[str, str], directory: str = ".") -> tuple[int, str]:
         """Run a command in the checkout, and return its exit code and output."""
         process = subprocess.run(
             command,
-            cwd=self.checkout,
+            cwd=self.checkout / directory,
             env={**self.environment, **variables},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
