@@ -36,6 +36,13 @@ fn every_command_finds_the_parts_of_other_logins() {
     engine("root", play, 0, "destroy --yes");
     hosts.sh(0, "test ! -e /home/ubuntu/own && test ! -e /root/own");
 
+    // The next apply runs nothing as the login user, so that part must not keep the handler.
+    let play = "become: true, handlers: [{name: Load, command: id}], tasks: [{copy: {dest: /srv/conf, content: x}, notify: Load}]";
+    for (code, command) in [(0, "apply --yes"), (2, "undo --yes"), (0, "apply --yes"), (0, "drift")]
+    {
+        engine("ubuntu", play, code, &format!("{command} --project handlers"));
+    }
+
     let play = "become: true, become_user: www-data, tasks: [copy: {dest: /tmp/cache, content: x}]";
     engine("root", play, 0, "apply --yes");
     assert!(engine("root", play, 2, "destroy --yes").contains("www-data"));

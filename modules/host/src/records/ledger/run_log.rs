@@ -35,6 +35,8 @@ pub struct RunLog {
     report: Option<RunReport>,
     /// The undo directories of the runs that this run reverts, oldest first.
     reverted: Vec<PathBuf>,
+    /// True if an undo has reverted this user's changes. The next apply may not run as other users.
+    has_restored: bool,
     is_closed: bool,
 }
 
@@ -104,6 +106,7 @@ impl RunLog {
         if let Query::Undo(step) = &query
             && request.is_live()
         {
+            self.has_restored |= step.step == undo::UndoStep::RestorePaths;
             self.reverted =
                 step.runs.iter().filter_map(|run| undo::run_directory(&step.owner, run)).collect();
         }
@@ -144,7 +147,7 @@ impl RunLog {
             }
             Query::Undo(step) => Ok(undo_step(host, modules, request, step)),
             Query::Finish(report) => {
-                if !self.reverted.is_empty()
+                if self.has_restored
                     && let Err(why) = leave_handlers_pending(&report)
                 {
                     store::queue_notice(format!(
