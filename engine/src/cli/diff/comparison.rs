@@ -14,6 +14,7 @@ use language::diagnostic::{Diagnostic, Kind};
 use plan::annotations::Base;
 use run::declarations::Snapshot;
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use terminal::output::eprint;
 use terminal::paint::Paint;
@@ -80,8 +81,11 @@ impl Revisions {
         snapshot: Option<&Snapshot>,
         shows_warnings: bool,
     ) -> Result<Outcome, Vec<Diagnostic>> {
-        let temporary =
-            tempfile::Builder::new().prefix("engine-diff-").tempdir().map_err(system_error)?;
+        let temporary = tempfile::Builder::new()
+            .prefix("engine-diff-")
+            .permissions(std::fs::Permissions::from_mode(0o700))
+            .tempdir()
+            .map_err(system_error)?;
         let scratch = temporary.path().canonicalize().map_err(system_error)?;
         let project = scratch.join("project");
         if let Some(snapshot) = snapshot {
@@ -143,6 +147,7 @@ impl Revisions {
             revisions: trees.each_ref().map(revision),
             changed: trees[HEAD].changed_files(&trees[BASE]),
             directory: self.directory.clone(),
+            has_installed_roles: request.readable.iter().any(|path| contains_dependencies(path)),
             discovery: if is_complete { Discovery::Never } else { request.discovery },
             inventory: request.inventory.clone(),
             playbooks: request.playbooks.clone(),

@@ -49,6 +49,8 @@ pub(super) struct SurveyRequest {
     /// The working directory.
     pub(super) directory: PathBuf,
     pub(super) discovery: Discovery,
+    /// True if the evaluation may find roles that are not in the repository.
+    pub(super) has_installed_roles: bool,
     /// The inventory and playbooks on the command line, which are not discovered.
     pub(super) inventory: Sources,
     pub(super) playbooks: Vec<PathBuf>,
@@ -246,6 +248,7 @@ impl SurveyRequest {
 
     fn build_index<'a>(&'a self, files: &BTreeSet<&'a Path>) -> Index<'a> {
         let ([base, head], mut index) = (&self.revisions, Index::new(files));
+        index.has_installed_roles = self.has_installed_roles;
         for (revision, paths) in [(head, &head.files), (base, &self.changed)] {
             for path in paths.iter().filter(|path| !layout::is_auxiliary(path)) {
                 if let Ok(target) = revision.root.join(path).read_link() {

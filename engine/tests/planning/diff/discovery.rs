@@ -119,3 +119,18 @@ fn a_named_base_keeps_the_default_playbook() {
     assert_eq!(changes("--base HEAD --affected"), ["db-1 create group staff"]);
     assert_eq!(changes("--base HEAD site.yaml users.yaml"), ["db-1 create group staff"]);
 }
+
+#[test]
+fn a_missing_role_hides_no_effect_of_a_variable() {
+    let project = repository(&[
+        ("site.yaml", "- hosts: web\n  roles: [vendor.nginx, shop]\n"),
+        ("roles/shop/tasks/main.yaml", "- group: {name: shop, gid: '{{ gid }}'}\n"),
+        ("roles/shop/defaults/main.yaml", "gid: 1\n"),
+    ]);
+    edit(&project, "roles/shop/defaults/main.yaml", "1", "2");
+    assert_eq!(run_json(&project, 0, "diff")["review"]["files"][0]["effects"][0], "group shop");
+    commit(&project);
+    stage(&project, &[("host_vars/web-2.yaml", "gid: 3\n")]);
+    let report = run_json(&project, 0, "diff");
+    assert!(change_lines(&report).contains(&"web-2 update group shop; gid: 2 -> 3".to_owned()));
+}

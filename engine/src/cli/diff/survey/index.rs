@@ -34,7 +34,8 @@ pub(super) struct Playbook<'a> {
 #[derive(Default)]
 pub(super) struct Index<'a> {
     pub(super) playbooks: BTreeMap<&'a Path, Playbook<'a>>,
-    /// The variable files outside roles.
+    /// True if a role that the repository lacks may still be evaluated.
+    pub(super) has_installed_roles: bool,
     pub(super) variable_files: HashSet<&'a Path>,
     roles: HashSet<&'a Path>,
     /// Files and directories by their last component.
@@ -92,7 +93,7 @@ impl<'a> Index<'a> {
         let may_be_playbook = layout::is_yaml(path) && !is_in_role && layout::owner(path).is_none();
         match layout::is_yaml(path).then(|| references::parse(path, text)).flatten() {
             Some(root) if root.as_map().is_some() && layout::holds_variables(path) => {
-                self.variable_files.extend((!is_in_role).then_some(path));
+                self.variable_files.insert(path);
                 self.add_definitions(path, &root);
             }
             Some(root) => {
@@ -206,7 +207,10 @@ impl<'a> Index<'a> {
         }
         if roles.is_empty() {
             // The role is installed elsewhere, if at all.
-            roles.extend([Reference::AnyVariable, Reference::PlayHosts].map(Item::Named));
+            roles.push(Item::Named(Reference::AnyVariable));
+            if self.has_installed_roles {
+                roles.extend([Reference::PlayHosts, Reference::Group(None)].map(Item::Named));
+            }
         }
         roles
     }

@@ -92,7 +92,12 @@ pub(super) fn scan_node(key: &str, node: &Node, found: &mut References) {
         return scan_expression(text, found);
     }
     scan_template(text, found);
-    if key == "import_playbook" {
+    let module = short_name(text.split_whitespace().next().unwrap_or_default());
+    if matches!(key, "action" | "local_action" | "module")
+        && matches!(module, "add_host" | "group_by")
+    {
+        found.insert(Reference::InventoryChange);
+    } else if key == "import_playbook" {
         found.insert(Reference::Playbook(with_wildcards(text)));
     } else if SOURCE_KEYS.contains(&key) {
         found.insert(Reference::Source(with_wildcards(text)));
