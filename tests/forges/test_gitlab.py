@@ -140,14 +140,14 @@ class Flow(TemplateTest):
         self.commit_files({"README": "The previous commit was not deployed"})
         log = self.job(".engine-plan")
         self.assertIn(f"Base: {self.base[:7]}", log)
-        self.assertNotIn("Drift", log)
+        self.assertIn("Drift that the apply will also correct: none", log)
         self.job(".engine-apply")
         self.assertEqual(self.target.read_text(), "colour = red on Linux\n")
 
     def test_failures_replace_the_report(self) -> None:
         self.assertIn("no snapshot is available", self.diff(self.commit("colour = {{ shop_colour }}"), code=3))
         self.assertIn("shop_colour", self.only_note())
-        self.diff(self.commit_playbook("- hosts: ["), code=3)
+        self.diff(self.commit_playbook("- hosts: ["), code=1)
         self.assertIn("site.yaml", self.only_note())
         self.assertNotIn("shop_colour", self.only_note())
         self.base = SHA
