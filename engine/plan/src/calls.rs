@@ -117,6 +117,11 @@ impl Call {
         self.parts.contains_key(ENVIRONMENT)
     }
 
+    /// Returns true if the plan may hide the known parts of content that has gaps.
+    pub fn has_private_content(&self) -> bool {
+        self.is_content_private
+    }
+
     fn partial_content(&self, path: &GapPath) -> Option<&Text> {
         self.partial_contents.iter().find(|(at, _)| at == path).map(|(_, text)| text)
     }

@@ -113,3 +113,19 @@ fn a_template_with_a_backup_is_shown_although_the_old_content_is_unknown() {
     assert!(project.run(0, "plan --out plan.json").contains("+second"));
     project.run(0, "apply plan.json");
 }
+
+#[test]
+#[ignore = "needs ssh-keygen"]
+fn a_key_that_the_apply_generates_is_unknown() {
+    for key in ["lookup('file', playbook_dir ~ '/key.pub')", "file.content | b64decode"] {
+        let project = Project::with_tasks(&format!(
+            "
+    - openssh_keypair: {{path: '{{{{ playbook_dir }}}}/key', type: ed25519}}
+    - {{slurp: {{src: '{{{{ playbook_dir }}}}/key.pub'}}, register: file}}
+    - copy: {{dest: out, content: \"{{{{ ({key}).split()[0] }}}}\"}}"
+        ));
+        project.run(0, "plan --out plan.json");
+        project.run(0, "apply plan.json");
+        assert_eq!(project.lines("out"), ["ssh-ed25519"], "{key}");
+    }
+}

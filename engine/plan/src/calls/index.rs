@@ -117,15 +117,20 @@ impl TaskCalls {
             };
             let candidates = fingerprints.filter_map(|key| by_fingerprint.get(key)).flatten();
             let grant = |reviewed: &Arc<ReviewedCall>| {
-                let mut pairs = reviewed.gaps.iter().zip(&fillings);
-                let is_as_shown = pairs.all(|(gap, filling)| {
-                    // Such a call has no listed changes to fall back on.
-                    gap.accepts_content(call, filling.as_ref(), fingerprinter)
-                        .unwrap_or(reviewed.grant == Grant::Arguments)
-                });
-                if is_as_shown { reviewed.grant } else { Grant::ListedChanges }
+                let mut grant = reviewed.grant;
+                for (gap, filling) in reviewed.gaps.iter().zip(&fillings) {
+                    match gap.accepts_content(call, filling.as_ref(), fingerprinter) {
+                        Some(true) => {}
+                        // The listed change may show nothing that the content could contradict.
+                        Some(false) if gap.private_outline.is_some() => return None,
+                        // Such a call has no listed changes to fall back on.
+                        None if grant == Grant::Arguments => {}
+                        _ => grant = Grant::ListedChanges,
+                    }
+                }
+                Some(grant)
             };
-            candidates.filter(fills_gaps).map(grant).max()
+            candidates.filter(fills_gaps).filter_map(grant).max()
         };
         self.shapes.iter().filter_map(grant).max()
     }

@@ -429,6 +429,9 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
             .hint("with `remote_src: true`, `src` is a path on the host")
             .into());
     };
+    if host.is_generated_during_apply(&path) {
+        return Err(ModuleError::Unknown(format!("{src} has not been generated yet")));
+    }
     if stat.kind == FileKind::Directory {
         refuse_copy_into_itself(host, &path, &args.dest)?;
     }

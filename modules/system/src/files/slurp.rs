@@ -71,6 +71,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Some(_) => {}
     }
+    if host.is_generated_during_apply(&args.src) {
+        return Err(ModuleError::Unknown(format!("{src_text} has not been generated yet")));
+    }
     // The allowance covers what `fetch` writes, whatever the content.
     if args.most.is_none() {
         host.files().require_lasting_content(&args.src)?;

@@ -189,7 +189,8 @@ impl TaskContext<'_> {
         let are_changes_vague =
             self.runs_command() || self.run.mode.will_be_applied() && has_name_with_gaps(outcome);
         for PlannedCall { call, shows_arguments, has_effects, delegate } in &outcome.calls {
-            let is_binding = are_changes_vague || call.has_environment();
+            let is_binding =
+                are_changes_vague || call.has_environment() || call.has_private_content();
             let mut machines = delegate.as_deref().into_iter().chain([self.host]);
             let may_converge = !outcome.is_failure()
                 && machines.any(|machine| log.grants_declared_state(machine))
