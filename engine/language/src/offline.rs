@@ -23,7 +23,7 @@ pub use recorder::{
 };
 use std::sync::atomic::{AtomicBool, Ordering};
 pub use variables::{
-    find_hidden_sources, hidden_sources, intended_name, marker, marker_identity,
+    find_hidden_sources, hidden_sources, intended_name, is_marker, marker, marker_identity,
     substitute_variables,
 };
 

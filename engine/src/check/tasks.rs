@@ -347,7 +347,14 @@ impl Checker<'_> {
         self.variable_usage.has_dynamic_names |= found.is_empty();
         self.has_unknown_effects |= found.is_empty() && has_template(name_node);
         for file in found.into_iter().flat_map(|path| {
-            if path.is_dir() { super::walk::data_files_below(&path) } else { vec![path] }
+            if !path.is_dir() {
+                return vec![path];
+            }
+            // Unlike `group_vars`, this directory's files need an extension.
+            let files = super::walk::data_files_below(&path).into_iter();
+            files
+                .filter(|file| file.extension().is_some() || argument(task, "extensions").is_some())
+                .collect()
         }) {
             self.read_variable_file(&file);
             self.set_at_run_time.extend(self.variable_names_in(&file));

@@ -29,12 +29,14 @@ pub fn marker(cause: &Cause) -> (String, Node) {
     (confinement::unreadable_source_variable(Path::new(&cause.name)), value)
 }
 
+/// Returns true if a variable stands for a source that cannot be read.
+pub fn is_marker(name: &str) -> bool {
+    is_tolerant() && name.starts_with(confinement::MARKER_PREFIX)
+}
+
 /// Returns the identity of the source that a variable stands for, if it is a marker.
 pub fn marker_identity(name: &str, value: &Node) -> Option<Identity> {
-    value
-        .as_str()
-        .filter(|_| is_tolerant() && name.starts_with(confinement::MARKER_PREFIX))
-        .map(Identity::of_label)
+    value.as_str().filter(|_| is_marker(name)).map(Identity::of_label)
 }
 
 /// Returns the marker for a variables file that has failed to load.

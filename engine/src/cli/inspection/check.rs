@@ -118,8 +118,13 @@ fn print_report(report: &Report) {
         print("\n");
     }
     if !report.wanted.is_empty() {
+        let source = if language::unstable::offline::causes().is_empty() {
+            "the caller"
+        } else {
+            "the caller or a file that was not checked"
+        };
         print(&format!(
-            "not defined here, so the caller must define: {}\n",
+            "not defined here, so {source} must define: {}\n",
             report.wanted.join(", ")
         ));
     }

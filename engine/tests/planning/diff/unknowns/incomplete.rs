@@ -38,6 +38,7 @@ fn whatever_is_missing_leaves_the_rest_of_a_template_known() {
             format!("\n    - {task}\n    - template: {{src: a.j2, dest: /srv/a}}\n  {keywords}");
         let (site, template) = (playbook(&tasks), format!("{{{{ {expression} }}}}\nsize 1\n"));
         let mut files = vec![("site.yaml", site.as_str()), ("a.j2", &template)];
+        files.push((".gitignore", ".*\n!.gitignore\n"));
         files.extend(file);
         let project = repository(&files);
         edit(&project, "a.j2", "size 1", "size 2");

@@ -11,7 +11,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
 use language::files::planned::PathLookup;
 use language::template::{Binding, Scope};
-use language::unstable::offline::{self, Cause};
+use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::{Data, Node};
 use playbook::Vars;
 use protocol::arguments::FromValue;
@@ -49,7 +49,18 @@ pub(crate) fn include_vars(
     }
     let (files, included) = match read_files(ctx, scope, args) {
         Ok(Ok(read)) => read,
-        Ok(Err(failed)) => return Ok(*failed),
+        Ok(Err(failed)) => {
+            let is_optional = ctx.task.failed_when.is_some()
+                || ctx.inherited.others.contains_key("ignore_errors");
+            if offline::is_tolerant() && !is_optional {
+                // The evaluation continues, and must not fail again for each of the file's variables.
+                let cause = Cause::of_file(CauseKind::Mistake, &ctx.task.path);
+                ctx.run
+                    .fleet
+                    .add_included_vars(ctx.host, IndexMap::from_iter([offline::marker(&cause)]));
+            }
+            return Ok(*failed);
+        }
         Err(error) if error.kind == Kind::Unknown && offline::is_tolerant() => {
             (Vec::new(), vec![offline::marker(&Cause::of_error(&error, &ctx.task.path))])
         }
@@ -297,7 +308,12 @@ fn files_in_dir(
     args: &Map,
 ) -> Result<Result<Vec<PathBuf>, Box<ActionResult>>> {
     let directories = scope.search_path("vars");
-    let Some(root) = directories.iter().map(|base| base.join(dir)).find(|p| p.is_dir()) else {
+    let paths = || directories.iter().map(|base| offline::relocate(base.join(dir)));
+    let Some(root) = paths().find(|path| path.is_dir()) else {
+        if let Some(path) = paths().find(|path| offline::is_private(path)) {
+            let label = Cause::of_file(CauseKind::PrivateFile, &path).label();
+            return Err(Box::new(Diagnostic::new(Kind::Unknown, label)));
+        }
         if let Some(file) =
             directories.iter().map(|base| base.join(dir)).find(|path| path.is_file())
         {

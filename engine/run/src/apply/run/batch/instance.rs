@@ -105,7 +105,9 @@ pub(crate) fn load_vars_files(
             .map(|path| planned::lookup(&offline::locate_project_file(path), true))
             .find(|found| *found != PathLookup::Missing);
         if offline::is_tolerant() && !matches!(found, Some(PathLookup::There(_))) {
-            let file = names.first().map(|name| offline::relocate(play.dir.join(name)));
+            // The rendered name may be secret, and may differ for every host.
+            let written = choices.first().and_then(Node::as_str).filter(|_| !names.is_empty());
+            let file = written.map(|name| offline::relocate(play.dir.join(name)));
             vars.extend(
                 file.map(|file| offline::marker(&Cause::of_file(CauseKind::PrivateFile, &file))),
             );
