@@ -31,6 +31,8 @@ const LOOKUP_FUNCTIONS: [&str; 3] = ["lookup", "query", "q"];
 /// The lookups that search the `files` directories.
 const FILE_LOOKUPS: [&str; 7] =
     ["file", "unvault", "fileglob", "filetree", "first_found", "csvfile", "ini"];
+/// The variables that contain all other variables.
+const SCOPE_VARIABLES: [&str; 2] = ["vars", "hostvars"];
 /// How deep a container is searched if some of its entries cannot be evaluated.
 const MAX_DEPTH: usize = 8;
 
@@ -344,7 +346,13 @@ impl<'a> Inputs<'a> {
         } else if FILE_LOOKUPS.contains(&name) {
             self.add_matches("files", &pattern);
         } else if name == "vars" {
-            self.reads_any_variable = true;
+            let end =
+                arguments.iter().find(|term| matches!(term, Term::Token(Token::Symbol("," | ")"))));
+            if !pattern.contains('*') && matches!(end, Some(Term::Token(Token::Symbol(")")))) {
+                self.add_variable(&pattern);
+            } else {
+                self.reads_any_variable = true;
+            }
         } else {
             // The argument may name a script or an encrypted file of the project.
             self.add_named_files("files", &pattern);
@@ -455,10 +463,18 @@ impl<'a> Inputs<'a> {
     /// Adds the variables that `keys` may select in `vars` and `hostvars`, and returns the
     /// identity.
     fn finish(mut self) -> Identity {
-        let keys = std::mem::take(&mut self.keys);
+        let mut keys = std::mem::take(&mut self.keys);
+        // The name of the `vars` lookup is a string too. As a key, it would select `hostvars` and then
+        // each host's `vars`, and so render every variable of every host once for each host.
+        keys.retain(|key| !SCOPE_VARIABLES.contains(&key.as_str()));
         if self.reads_any_variable {
             let is_selected = |name: &String| {
-                keys.is_empty() || keys.iter().any(|key| key.len() > 1 && name.contains(key))
+                !SCOPE_VARIABLES.contains(&name.as_str())
+                    && !offline::is_marker(name)
+                    && (keys.is_empty()
+                        || keys
+                            .iter()
+                            .any(|key| name == key || key.len() > 1 && name.contains(key)))
             };
             for name in self.frame.names().into_iter().filter(is_selected) {
                 self.add_variable(&name);

@@ -189,3 +189,16 @@ fn only_the_resources_that_use_a_changed_file_are_blamed() {
     encrypt(&project, "group_vars/db.yaml", "vault_other: b\n");
     assert_eq!(changes(&project), ["db-1 ? variables from the encrypted file group_vars/db.yaml"]);
 }
+
+#[test]
+fn the_vars_lookup_depends_only_on_the_variable_that_it_names() {
+    let tasks = r#" [copy: {dest: /srv/a, content: "{{ ansible_fqdn ~ lookup('vars', 'shop_' ~ 'port') }}"}]"#;
+    let project = repository(&[
+        ("site.yaml", &playbook(tasks)),
+        ("group_vars/all.yaml", "shop_port: 80\nshop_name: old\n"),
+    ]);
+    edit(&project, "group_vars/all.yaml", "old", "new");
+    assert_eq!(changes(&project), crate::planning::diff::NO_CHANGES);
+    edit(&project, "group_vars/all.yaml", "80", "81");
+    assert_eq!(changes(&project), ["db-1 ? file /srv/a"]);
+}
