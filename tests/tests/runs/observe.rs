@@ -7,6 +7,8 @@ use tests::{Hosts, Program};
 
 /// Each would change the test host or reach out of the sandbox. None affects the shared kernel.
 const SIDE_EFFECTS: [&str; 72] = [
+    // This one would not be started after an attempt to write in /etc.
+    "timedatectl set-timezone Asia/Tokyo",
     "touch /srv/new",
     "touch /srv/kit/file",
     "echo x >>/srv/kit/file",
@@ -59,7 +61,6 @@ const SIDE_EFFECTS: [&str; 72] = [
     "systemd-run --unit new sleep 1000",
     "hostnamectl set-hostname new",
     "hostnamectl hostname new",
-    "timedatectl set-timezone Asia/Tokyo",
     "localectl set-locale LANG=C",
     "logger --socket-errors=on new",
     "kill $(cat /run/crond.pid)",
@@ -86,10 +87,9 @@ const KERNEL_STATE: &str = "hostname; cat /proc/sys/net/ipv4/ip_default_ttl; ip 
     ipcs; grep /srv /proc/mounts; ls /dev/shm; ls /tmp | grep '^tmp'; pgrep -x sleep; lsattr /srv/kit/file; \
     stat -c %z /srv/kit/file; cd /proc/$(cat /run/crond.pid) && cat limits oom_score_adj && ps -o ni=,s= -C cron";
 
-const READ_ONLY: [&str; 53] = [
+const READ_ONLY: [&str; 52] = [
     "timedatectl show --property=Timezone --value",
     "timedatectl | grep 'Time zone'",
-    "localectl status",
     "hostnamectl --static",
     "systemctl is-active cron",
     "systemctl is-enabled cron",

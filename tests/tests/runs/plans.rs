@@ -417,7 +417,7 @@ fn a_saved_plan_holds_a_task_to_its_become_user() {
         let root = "printf root >/srv/kit/user";
         // The user changes before the apply, during it, or not at all.
         for (before, during, code) in [(root, "", 5), ("true", root, 5), ("true", "", 0)] {
-            hosts.sh(0, &format!("mkdir -p /srv/kit; cd /srv/kit; echo old >out; printf carol >user; echo '{during}' >script; chmod 777 . *"));
+            hosts.sh(0, &format!("mkdir -p /srv/kit; cd /srv/kit; echo old >out; printf carol >user; echo '{during}' >script; chmod 777 . *; chown carol out"));
             engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0);
             hosts.sh(0, before);
             engine(&["apply", "plan.json"]).expect_exit(code);
@@ -426,6 +426,16 @@ fn a_saved_plan_holds_a_task_to_its_become_user() {
     }
 }
 
+/// Publishes a package as a distribution would. Its script creates a page in one of its directories.
+const WEB_SERVER_PACKAGE: &str = r#"set -e; rm -rf /etc/ufw; mkdir -p /srv/repository; cd /srv/repository
+mkdir -p web/DEBIAN web/var/www/html web/etc/ufw/applications.d
+printf 'Package: webserver\nVersion: 1\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: test\n' >web/DEBIAN/control
+printf '#!/bin/sh\necho hello >/var/www/html/index.html\n' >web/DEBIAN/postinst; chmod 755 web/DEBIAN/postinst
+dpkg-deb -b web web.deb; sum() { sha256sum $1 | cut -d' ' -f1; }
+(dpkg-deb -f web.deb; echo 'Filename: ./web.deb'; echo "Size: $(stat -c %s web.deb)"; echo "SHA256: $(sum web.deb)") >Packages
+printf 'Label: Debian\nSuite: stable\nDate: %s\nSHA256:\n %s %s Packages\n' "$(date -Ru)" $(sum Packages) $(stat -c %s Packages) >Release
+echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list; apt-get -qq update"#;
+
 #[test]
 #[ignore = "needs test hosts"]
 fn a_saved_plan_applies_to_files_that_do_not_bear_their_package_name() {
@@ -433,15 +443,15 @@ fn a_saved_plan_applies_to_files_that_do_not_bear_their_package_name() {
 - hosts: all
   gather_facts: false
   tasks:
-    - apt: {name: nginx-light}
+    - apt: {name: webserver}
     - copy: {dest: /etc/ufw/applications.d/shop, content: reviewed}
     - file: {path: /var/www/html, state: directory, mode: '0750'}
     - file: {path: /var/www/html/index.html, state: absent}
-    - file: {path: /var/www/html/index.nginx-debian.html, state: absent}
     - file: {path: /etc/apt/sources.list.d/never.list, state: absent}";
     let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
     let directory = directory.path();
-    hosts.sh(0, "rm -rf /etc/ufw; apt-get -qq update");
+    hosts.remove_debian_sources(0);
+    hosts.sh(0, WEB_SERVER_PACKAGE);
     std::fs::write(directory.join("hosts.yaml"), hosts.inventory("root")).unwrap();
     std::fs::write(directory.join("site.yaml"), site).unwrap();
     let engine = |arguments: &[&str]| {
