@@ -1,5 +1,5 @@
 //! The records that commit 9a7c455f wrote still work: ledger 2, undo data 1, journals, pending
-//! handlers, fact snapshots and saved plans.
+//! handlers, fact snapshots, saved plans and machine records.
 
 use crate::support::project::Project;
 use std::fs::Permissions;
@@ -139,4 +139,18 @@ fn a_saved_plan_with_hidden_and_conditional_tasks_is_applied() {
         assert_eq!(project.lines(name), ["after"], "{output}");
     }
     assert!(project.path("handled").exists(), "{output}");
+}
+
+#[test]
+fn a_machine_is_started_and_not_replaced() {
+    let project = project_from("machine");
+    project.write("site.yaml", "- hosts: all\n  tasks: []\n");
+    // The state directory's name depends on the inventory's path.
+    let hosts = project.run(0, "inventory -i vms.yaml --list");
+    let id = hosts.split("engine/machines/").nth(1).unwrap().split('/').next().unwrap();
+    let record = std::fs::read(project.path("machine.json")).unwrap();
+    project.write(&format!(".state/engine/machines/{id}/web/machine.json"), record);
+
+    let plan = project.run(0, "plan -i vms.yaml");
+    assert!(plan.contains("Machines: 1 to start."), "{plan}");
 }

@@ -147,6 +147,25 @@ fn responses_are_cached_if_configured() {
 }
 
 #[test]
+fn a_cache_entry_of_9a7c455f_is_used() {
+    let directory = tempfile::tempdir().unwrap();
+    let cache_dir = directory.path().join("cache");
+    let (url, _) = serve(|_, _| (200, instances_page(1, "")));
+    let options =
+        format!("cache: true\ncache_plugin: jsonfile\ncache_connection: {}\n", cache_dir.display());
+    let sources = [write_ec2_inventory(directory.path(), &url, &options)];
+    // The entry's name depends on the inventory's path and text.
+    Inventory::read(&sources).unwrap();
+    let entry = std::fs::read_dir(&cache_dir).unwrap().next().unwrap().unwrap().path();
+    std::fs::write(entry, include_str!("../../../tests/released/9a7c455f/inventory-cache.json"))
+        .unwrap();
+
+    let inventory = Inventory::read(&sources).unwrap();
+    assert_eq!(inventory.hosts_of("aws_ec2"), ["ip-7.internal"]);
+    assert_eq!(vars(&inventory, "ip-7.internal")["ec2_tags"]["Name"], "web 7");
+}
+
+#[test]
 fn file_names_must_match_their_plugin() {
     let directory = tempfile::tempdir().unwrap();
     let (url, requests) = serve(|_, _| (200, instances_page(1, "")));
