@@ -118,6 +118,9 @@ struct Rules {
     checks_displayed_text: bool,
     /// True if the plan knew only some of the task's changes, so additional changes are allowed.
     is_partly_known: bool,
+    /// True if the release that saved the plan took values as known which are now known only after
+    /// apply. They are checked when their task runs.
+    defers_unknown_values: bool,
     vintage: Vintage,
 }
 
@@ -158,6 +161,7 @@ impl Comparison {
             requires_all_changes: !resumes,
             checks_displayed_text: compares_text,
             is_partly_known: false,
+            defers_unknown_values: is_legacy || saved_calls.is_none() && has_unread_file(new, host),
             vintage: Vintage::of(!is_legacy, saved_calls.is_some()),
         };
         let mut deviations = compare_host(saved, new, host, rules);
@@ -173,6 +177,16 @@ impl Comparison {
         }
         deviations
     }
+}
+
+/// Returns true if a plan leaves reading a file to the apply. Earlier releases used its present
+/// content, even after a command.
+fn has_unread_file(plan: &Plan, host: &str) -> bool {
+    let tasks = plan.plays.iter().flat_map(|play| &play.tasks);
+    let reads = tasks.filter(|task| playbook::short_name(&task.module) == "slurp");
+    reads
+        .filter_map(|task| task.hosts.get(host))
+        .any(|row| row.status == crate::event::Status::Unknown)
 }
 
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the

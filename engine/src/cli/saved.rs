@@ -286,6 +286,9 @@ pub(super) fn load_and_validate(
     session.set_strict(true);
     session.set_fingerprinter(fingerprinter);
     session.set_strict(is_strict);
+    if annotations.calls.is_none() {
+        session.discard_call_log();
+    }
     session.set_observes(annotations.is_observed);
     if resumes {
         session.enable_resume();

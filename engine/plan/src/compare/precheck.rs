@@ -9,7 +9,7 @@ use super::{Rules, tampering};
 use crate::{PlannedChange, PlannedResult};
 use protocol::change::Action;
 use protocol::model::permit::{Verdict, check};
-use protocol::model::planned::{Attribute, ResourceChange};
+use protocol::model::planned::{Attribute, PlannedValue, ResourceChange};
 use std::collections::VecDeque;
 
 /// A change in its stored form and in the model.
@@ -34,7 +34,7 @@ pub(super) fn differences(
         rules = Rules { requires_all_changes: false, is_partly_known: true, ..rules };
     } else if found.is_unknown() {
         // Earlier releases did not plan the plays that a host may join.
-        if rules.vintage == Vintage::Legacy
+        if rules.defers_unknown_values
             || rules.vintage == Vintage::SubjectsOnly && expected.is_none()
         {
             return Vec::new();
@@ -69,8 +69,11 @@ pub(super) fn differences(
     let is_allowed = |found: &ResourceChange| {
         rules.is_partly_known
             || found.is_refresh()
+            || rules.defers_unknown_values && found.attributes.iter().any(has_gaps)
             // Earlier releases doubted fewer missing files. A real removal is still refused.
-            || rules.vintage != Vintage::Current && found.action == Action::Delete && found.is_unknown_before()
+            || rules.vintage != Vintage::Current
+                && found.action == Action::Delete
+                && found.is_unknown_before()
             // The package lists are no precondition if the apply updates them.
             || may_change_packages && found.installs_package()
             || planned
@@ -81,6 +84,10 @@ pub(super) fn differences(
     let unplanned = unmatched.iter().map(|found| &found.change).filter(|found| !is_allowed(found));
     differences.extend(unplanned.map(difference::unplanned_change));
     differences
+}
+
+fn has_gaps(attribute: &Attribute) -> bool {
+    matches!(attribute.after, PlannedValue::Partial { .. })
 }
 
 fn load(row: &PlannedResult, vintage: Vintage) -> impl Iterator<Item = Loaded<'_>> {
@@ -105,7 +112,7 @@ fn corresponds(Loaded { stored, change: planned }: &Loaded<'_>, found: &Resource
 fn pair_differences(planned: &Loaded<'_>, found: &Loaded<'_>, rules: Rules) -> Vec<Difference> {
     // These are checked when their task runs.
     let is_deferred = |actual: &Attribute| {
-        rules.vintage == Vintage::Legacy
+        rules.defers_unknown_values
             && rules.checks_displayed_text
             && !(actual.before.is_complete() && actual.after.is_complete())
             && planned.change.attribute(&actual.name).is_some()

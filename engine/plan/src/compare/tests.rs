@@ -171,6 +171,17 @@ fn newer_version_is_accepted_after_a_list_update() {
 }
 
 #[test]
+fn an_earlier_release_may_have_known_what_follows_an_unread_file() {
+    for (module, is_accepted) in [("slurp", true), ("file", false)] {
+        let read = |status| PlannedResult { status, ..PlannedResult::unchanged_result() };
+        let write = |after| row(vec![field("mode", "1", after)]);
+        let saved = plan(module, vec![read(Status::Ok), write(Some("2"))]);
+        let new = plan(module, vec![read(Status::Unknown), write(None)]);
+        assert_eq!(deviations(&saved, &new, "h", false).is_empty(), is_accepted, "{module}");
+    }
+}
+
+#[test]
 fn every_difference_is_reported() {
     let saved = || vec![row(vec![field("mode", "1", Some("2"))])];
     assert_eq!(

@@ -354,6 +354,11 @@ impl Session {
         self.run_options.call_log.insert(call_log).clone()
     }
 
+    /// Makes plans record no calls and trust every skipped include, as earlier releases did.
+    pub(crate) fn discard_call_log(&mut self) {
+        self.run_options.call_log = None;
+    }
+
     /// Takes the calls of the last plan, or returns `None` if it cannot be applied.
     pub(crate) fn take_calls(&self) -> Option<Vec<HostCalls>> {
         self.run_options.call_log.as_ref().and_then(|log| log.take())
