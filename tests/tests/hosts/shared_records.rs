@@ -109,10 +109,14 @@ fn records_survive_early_failures_clones_and_rollbacks() {
     let units = "become: true, tasks: [copy: {dest: /etc/systemd/system/job@.service, content: \"[Service]\\nExecStart=/bin/sleep 600\\n\"}, \
         systemd: {name: job@1, state: started, daemon_reload: true}]";
     ann("ubuntu", units, 0, "apply --yes --project shop");
-    ann("ubuntu", "tasks: [fail: ]", 3, "apply --yes --project shop");
-    assert!(bob("root", units, 0, "undo --yes --project shop").contains("Failed or interrupted"));
+    // Such a task may guard against the wrong inventory, so the host must stay untouched.
+    let ledger = || hosts.sh(0, "cat /var/lib/engine/ledger.json");
+    let before = ledger();
+    ann("ubuntu", "become: true, tasks: [fail: ]", 3, "apply --yes --project shop");
+    assert_eq!(ledger(), before);
+    let undo = ann("ubuntu", units, 0, "undo --yes --project shop");
+    assert!(undo.contains("failed before it changed"), "{undo}");
     hosts.sh(0, "systemctl is-active job@1");
-    bob("root", units, 2, "drift");
     bob("root", units, 0, "apply --yes --project shop");
     bob("root", units, 0, "drift");
 

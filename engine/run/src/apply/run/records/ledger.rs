@@ -359,35 +359,17 @@ impl Run {
         {
             tracing::debug!(host, error = error.summary, "the login user does not record the run");
         }
-        if exit == Some(HostExit::Failed) && agents.is_empty() {
-            self.start_agents_after_failure(host, &query).await;
+        // A run can fail before its first module. A remote host is not contacted only to record that.
+        if exit == Some(HostExit::Failed)
+            && agents.is_empty()
+            && let Ok((connection, _)) = self.connection_and_user(host)
+            && matches!(connection.kind, transport::ConnectionKind::Local)
+            && let Err(error) = self.query_ledger::<()>(&(connection, None), &query).await
+        {
+            tracing::debug!(host, error = error.summary, "the failed run is not recorded");
         }
         // Agents answer in order, so the reply to `RecordRunEnd` covers these too.
         drop(self.query_running_agents(host, &query).await);
-    }
-
-    /// Lets a host record a run that has failed before its first module.
-    async fn start_agents_after_failure(&self, host: &str, query: &Query) {
-        let Ok((connection, _)) = self.connection_and_user(host) else { return };
-        // With these, the inventory's connection may lead to a machine that the run never uses.
-        let overrides_connection = |play: &Arc<playbook::Play>| {
-            play.keywords.others.iter().any(|(name, _)| name == "connection" || name == "port")
-                || play.keywords.vars.iter().any(|(name, _)| name.starts_with("ansible_"))
-        };
-        let result = if connection.kind == transport::ConnectionKind::Local {
-            self.query_ledger::<()>(&(connection, None), query).await
-        } else if self.is_undo()
-            || self.is_destroy()
-            || self.records.source.plays().any(overrides_connection)
-        {
-            return;
-        } else {
-            // The next success may run as any of the users, and must find the failure in that part.
-            self.read_record(host).await.map(drop)
-        };
-        if let Err(error) = result {
-            tracing::debug!(host, error = error.summary, "the failed run is not recorded");
-        }
     }
 
     /// Records the end of this run in its hosts' ledgers. If `is_complete` is true, nothing is left
