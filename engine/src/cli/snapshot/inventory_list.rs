@@ -15,6 +15,7 @@ pub(super) struct InventoryList {
     /// The file name of the dynamic inventory. The output does not say where a host is defined,
     /// and a diff must still read the hosts of static inventories from each revision.
     pub(super) source_name: String,
+    source: PathBuf,
     file: PathBuf,
 }
 
@@ -49,18 +50,25 @@ impl InventoryList {
         let (source, file) = argument
             .split_once('=')
             .ok_or("expected SOURCE=FILE, such as `aws_ec2.yml=list.json`")?;
-        let source = Path::new(source);
-        let name = source.file_name().filter(|_| source.is_file());
-        let name =
-            name.ok_or("SOURCE must be an inventory script or an inventory plugin's file")?;
-        Ok(InventoryList { source_name: name.to_string_lossy().into_owned(), file: file.into() })
+        let name = Path::new(source).file_name().unwrap_or_default();
+        Ok(InventoryList {
+            source_name: name.to_string_lossy().into_owned(),
+            source: source.into(),
+            file: file.into(),
+        })
     }
 
     /// Returns each host's groups and their ancestors, without `all`.
     ///
     /// # Errors
-    /// Fails if the file is not such output, or lists no hosts.
+    /// Fails if the source is not a file, or if the list is not such output or has no hosts.
     pub(super) fn groups_by_host(&self) -> Result<IndexMap<String, Vec<String>>> {
+        if !self.source.is_file() {
+            let error = Diagnostic::input(format!("`{}` is not a file", self.source.display()));
+            return Err(Box::new(
+                error.hint("SOURCE must be an inventory script or an inventory plugin's file"),
+            ));
+        }
         let groups = self.read_groups()?;
         let mut hosts: IndexMap<String, Vec<String>> = IndexMap::new();
         for name in groups.keys() {
