@@ -5,12 +5,14 @@ use super::origins::Owner;
 use super::{PlaybookVars, UnreadableVars, Var, Vars};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
 use language::unstable::offline;
 use language::vault::{SopsVars, Vault};
 use language::yaml;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 /// The extensions of variable files. If several files exist for a name, the first extension wins.
 const EXTENSIONS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
@@ -217,6 +219,21 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
 }
 
 fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
+    /// `engine diff` needs the same files for every playbook, and nothing can change them meanwhile.
+    static PARSED: Mutex<BTreeMap<PathBuf, Vars>> = Mutex::new(BTreeMap::new());
+    if !language::confinement::is_active() {
+        return parse_or_substitute(path, vault, warnings);
+    }
+    let key = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    if let Some(vars) = lock(&PARSED).get(&key) {
+        return Ok(vars.clone());
+    }
+    let vars = parse_or_substitute(path, vault, warnings)?;
+    lock(&PARSED).insert(key, vars.clone());
+    Ok(vars)
+}
+
+fn parse_or_substitute(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     offline::without_use(|| parse_file(path, vault, warnings)).or_else(|error| {
         let (name, value) = offline::substitute_variables(error, path)?;
         Ok(Vars::from_iter([(name, Var::Source(value))]))

@@ -29,7 +29,7 @@ use hosts::{
 };
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
-use language::locks::lock;
+use language::locks::{lock, read};
 use language::template::Scope;
 use language::yaml::Node;
 use order::{add_turns, may_run_on_controller, synchronization_rules};
@@ -191,6 +191,14 @@ async fn run_selected(
             // An error in a play without hosts does not fail the run.
             let steps = prepare_without_running(run, occurrence, dir).ok().map(|(_, steps)| steps);
             run.records.partial_plays.record(&name, &hosts, steps);
+        }
+        // No limit would make a diff evaluate this play, but its roles may still have mistakes.
+        if language::confinement::is_active()
+            && read(&run.fleet.inventory).select(&pattern)?.is_empty()
+        {
+            language::unstable::offline::without_use(|| {
+                prepare_without_running(run, occurrence, dir)
+            })?;
         }
         run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });

@@ -34,7 +34,7 @@ impl Run {
     }
 
     /// Evaluates each play. Unlike a strict run, this does not compile all plays first, so the roles
-    /// of a play without hosts are not read.
+    /// of a play that the limit excludes are not read.
     pub(super) async fn evaluate_playbooks(
         self: &Arc<Run>,
         paths: &[PathBuf],

@@ -68,7 +68,8 @@ impl Sources {
         }
         let is_candidate = |(source, level): &&(UnreadableSource, Origin)| match source.cause.kind {
             CauseKind::Role => origin.is_none() && source.cause.is_role_of(name),
-            _ => may_override(*level),
+            // A neighbouring file may fill in a placeholder, but hardly repeats a list or dictionary.
+            _ => may_override(*level) && !(origin == Some(*level) && has_entries(scope, name)),
         };
         let files = self.unreadable.iter().filter(is_candidate).map(|(source, _)| &source.cause);
         group.map(|(cause, _)| cause).into_iter().chain(files).collect()
@@ -77,6 +78,12 @@ impl Sources {
 
 fn winning_origin(scope: &HostScope, name: &str) -> Option<Origin> {
     scope.definitions(name).1.first().map(|(origin, _)| *origin)
+}
+
+fn has_entries(scope: &HostScope, name: &str) -> bool {
+    let Some(Binding::Source(node)) = scope.lookup(name) else { return false };
+    node.as_list().is_some_and(|items| !items.is_empty())
+        || node.as_map().is_some_and(|entries| !entries.is_empty())
 }
 
 fn task_groups_cause() -> Cause {

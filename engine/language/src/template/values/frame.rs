@@ -19,7 +19,7 @@ use minijinja::value::{Enumerator, Object, ObjectRepr};
 use minijinja::{Error, Value as JinjaValue};
 use std::cell::RefCell;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 /// Maximum depth of variables that refer to other variables. A cycle reaches it immediately; no
 /// real playbook does.
@@ -62,6 +62,8 @@ pub(crate) struct Frame {
     scope: Arc<dyn Scope>,
     engine: Arc<dyn Engine>,
     cache: Mutex<IndexMap<String, LazyValue>>,
+    /// The scope's unreadable sources. Finding them takes a lookup for each one in the project.
+    unreadable: OnceLock<Vec<unreadable::UnreadableSource>>,
     /// The frame's name in messages. `None` for the template's own scope.
     label: Option<Arc<str>>,
 }
@@ -81,7 +83,13 @@ thread_local! {
 
 impl Frame {
     pub(crate) fn new(scope: Arc<dyn Scope>, engine: Arc<dyn Engine>) -> Arc<Frame> {
-        Arc::new(Frame { scope, engine, cache: Mutex::default(), label: None })
+        Arc::new(Frame {
+            scope,
+            engine,
+            cache: Mutex::default(),
+            unreadable: OnceLock::new(),
+            label: None,
+        })
     }
 
     /// Creates a frame that templates reach through a path, such as `hostvars['a']`.
@@ -90,7 +98,13 @@ impl Frame {
         scope: Arc<dyn Scope>,
         engine: Arc<dyn Engine>,
     ) -> Arc<Frame> {
-        Arc::new(Frame { scope, engine, cache: Mutex::default(), label: Some(label.into()) })
+        Arc::new(Frame {
+            scope,
+            engine,
+            cache: Mutex::default(),
+            unreadable: OnceLock::new(),
+            label: Some(label.into()),
+        })
     }
 
     /// Returns true if this is the frame of a host in `hostvars`.
@@ -215,7 +229,7 @@ impl Frame {
                     }
                     if is_variable
                         && let Some(label) =
-                            unreadable::unknown_label(&self.scope, self.is_host(), name)
+                            unreadable::unknown_label(name, || self.unreadable_sources())
                     {
                         return Some(taint::possibly_undefined_value(&label));
                     }
@@ -237,6 +251,10 @@ impl Frame {
             return value_if_defined(&resolved, name);
         }
         value_if_defined(&slot, name)
+    }
+
+    fn unreadable_sources(&self) -> &[unreadable::UnreadableSource] {
+        self.unreadable.get_or_init(|| unreadable::sources(&self.scope, self.is_host()))
     }
 
     /// Returns a variable's binding, without rendering it.

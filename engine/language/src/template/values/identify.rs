@@ -255,9 +255,10 @@ impl<'a> Inputs<'a> {
                 Term::String(text.to_string())
             }
             _ => {
-                let nested =
-                    Template::new(text, location).identify_by_text("a nested template", self.frame);
-                Term::Variable(nested)
+                // It may name the file that contains it, so it shares the list of added files.
+                let terms = self.resolve(&tokenize(text), location);
+                self.add_terms(&terms);
+                Term::Variable(Identity::of_label("a nested template"))
             }
         }
     }

@@ -34,7 +34,7 @@ pub fn unreadable_sources_in(scope: &Arc<dyn Scope>) -> Vec<UnreadableSource> {
 }
 
 /// Like [`unreadable_sources_in`]. `is_host` is true if the scope comes from `hostvars`.
-fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<UnreadableSource> {
+pub(super) fn sources(scope: &Arc<dyn Scope>, is_host: bool) -> Vec<UnreadableSource> {
     if !offline::is_tolerant() {
         return Vec::new();
     }
@@ -66,18 +66,22 @@ pub(super) fn has_conventional_prefix(name: &str) -> bool {
 
 /// Returns the label of the unknown value that replaces an undefined variable, if an unreadable
 /// source such as an encrypted file is assumed to define it.
-pub(super) fn unknown_label(scope: &Arc<dyn Scope>, is_host: bool, name: &str) -> Option<String> {
+pub(super) fn unknown_label<'a>(
+    name: &str,
+    sources: impl FnOnce() -> &'a [UnreadableSource],
+) -> Option<String> {
     if !has_conventional_prefix(name) && !ASSUMES_ALL_DEFINED.get() {
         return None;
     }
-    let mut sources = sources(scope, is_host);
+    let sources = sources();
     let likelihood = |source: &UnreadableSource| match source.cause.kind {
         CauseKind::Vault | CauseKind::GitCrypt if has_conventional_prefix(name) => 2,
         CauseKind::Role if !source.cause.is_role_of(name) => 0,
         _ => 1,
     };
     let highest = sources.iter().map(likelihood).max()?;
-    sources.retain(|source| likelihood(source) == highest);
+    let sources: Vec<&UnreadableSource> =
+        sources.iter().filter(|source| likelihood(source) == highest).collect();
     let first = sources.first()?;
     let mut builder = IdentityBuilder::default();
     builder.add_text(name);

@@ -83,6 +83,11 @@ fn a_missing_role_shows_the_variables_that_are_meant_for_it() {
     assert_reported(&project, "6379 -> 6380");
     edit(&project, "group_vars/db.yaml", "first", "second");
     assert_reported(&project, "(sensitive) -> (changed)");
+    stage(&project, &[("host_vars/db-1.yaml", "redis_files: [files/acl]\n"), ("files/acl", "old")]);
+    commit(&project);
+    project.write("files/acl", "new");
+    assert_eq!(changes(&project), ["db-1 ? role acme.redis"]);
+    commit(&project);
     edit(&project, "group_vars/db.yaml", "size: 1", "size: 2");
     assert_reported(&project, "group_vars/db.yaml");
 }
@@ -201,4 +206,36 @@ fn the_vars_lookup_depends_only_on_the_variable_that_it_names() {
     assert_eq!(changes(&project), crate::planning::diff::NO_CHANGES);
     edit(&project, "group_vars/all.yaml", "80", "81");
     assert_eq!(changes(&project), ["db-1 ? file /srv/a"]);
+}
+
+#[test]
+fn a_list_next_to_a_vault_is_no_guess() {
+    let project = repository(&[
+        ("site.yaml", &playbook(" [{group: {name: ops}, when: \"'ops' in teams\"}]")),
+        ("group_vars/all/teams.yaml", "teams: [sales]\n"),
+    ]);
+    encrypt(&project, "group_vars/all/vault.yaml", "vault_token: a\n");
+    commit(&project);
+    edit(&project, "group_vars/all/teams.yaml", "sales", "legal");
+    project.run(0, &format!("{DIFF} --detailed-exitcode"));
+}
+
+#[test]
+fn a_template_may_quote_its_own_use() {
+    let template = "{#- {{ lookup('template', 'a.j2') }} -#}\n{{ ansible_fqdn }}\nsize 1\n\
+                    {{ \"{{ lookup('template', 'a.j2') }}\" }}\n";
+    let site = playbook(" [template: {src: a.j2, dest: /srv/a}]");
+    let project = repository(&[("site.yaml", &site), ("a.j2", template)]);
+    edit(&project, "a.j2", "size 1", "size 2");
+    assert_reported(&project, "size 2");
+}
+
+#[test]
+fn a_new_mistake_is_found_in_a_play_without_hosts() {
+    let site = playbook(" []") + "- hosts: spare\n  roles: [shop]\n";
+    let file = "roles/shop/tasks/main.yaml";
+    let project = repository(&[("site.yaml", &site), (file, "- group: {name: shop, gid: 1}\n")]);
+    edit(&project, file, "gid", "guid");
+    let output = project.run(3, DIFF);
+    assert!(output.contains("has no argument `guid`"), "{output}");
 }

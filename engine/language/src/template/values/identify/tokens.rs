@@ -28,7 +28,7 @@ pub(super) fn tokenize(mut rest: &str) -> Vec<Token<'_>> {
             let (comment, after) = code.split_once("#}").unwrap_or((code, ""));
             // Whitespace control makes a comment affect the output.
             if comment.starts_with('-') || comment.ends_with('-') {
-                tokens.push(Token::Quoted(comment));
+                tokens.push(Token::Text(comment));
             }
             after
         } else {

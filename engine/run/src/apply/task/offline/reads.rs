@@ -160,8 +160,10 @@ pub(super) fn task_identity(ctx: &TaskContext<'_>, scope: &HostScope) -> Identit
     for (name, _) in task.action.args.iter().chain(&task.keywords.vars) {
         builder.add_text(name);
     }
+    // One item does not depend on the others, and hashing them all for each would take quadratic time.
+    let task_loop = task.looped.as_ref().filter(|_| !scope.locals.contains_key("ansible_loop_var"));
     let values = arguments(ctx)
-        .chain(task.looped.iter().map(|task_loop| &task_loop.items))
+        .chain(task_loop.map(|task_loop| &task_loop.items))
         .chain(task.keywords.vars.iter().map(|(_, node)| node))
         .chain(&task.notify)
         .chain(keywords);

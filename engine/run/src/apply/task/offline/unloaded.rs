@@ -9,7 +9,9 @@ use language::confinement::{self, Identity};
 use language::locks::read;
 use language::template::{Binding, Scope};
 use language::unstable::offline::{self, Cause, CauseKind, FileUse};
+use protocol::value::Value;
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 /// Returns the declaration of content that was not loaded. Its attributes are the variables that are
 /// evidently meant for that content, so that a diff shows how they change.
@@ -38,6 +40,7 @@ pub(super) fn declare(
     let mut names: BTreeSet<String> = passed.flatten().map(|(name, _)| name.clone()).collect();
     names.extend(context.locals.get("ansible_loop_var").map(ToString::to_string));
     names.extend(scope.names().into_iter().filter(|name| cause.is_role_of(name)));
+    let mut files = BTreeSet::new();
     for name in names {
         let value = match scope.lookup(&name) {
             Some(Binding::Value(value)) => value,
@@ -48,6 +51,7 @@ pub(super) fn declare(
             }
             _ => continue,
         };
+        collect_files(&value, &ctx.batch.instance.dir, &mut files);
         // The role's own `no_log` is unknown.
         let text = format!("{name} {}", value.redacted()).to_lowercase();
         let mut attribute = RenderedArgument::new(&name, value);
@@ -61,7 +65,37 @@ pub(super) fn declare(
     }
     let hides_diff = ctx.evaluate_diff(scope) == Some(false);
     declaration.attributes.iter_mut().for_each(|attribute| attribute.is_withheld = hides_diff);
+    for file in files.iter().filter(|_| !scope.hidden) {
+        offline::record_file(file, FileUse::Partial(cause.clone()));
+        let name = Cause::of_file(cause.kind, file).name;
+        RenderedArgument { name, ..super::content::file_content(ctx, file) }
+            .add_to(&mut declaration);
+        // What the role makes of the file is unknown, so a diff shows only that it has changed.
+        declaration
+            .attributes
+            .last_mut()
+            .into_iter()
+            .for_each(|attribute| attribute.is_withheld = true);
+    }
+    declaration.attributes.sort_by(|left, right| left.name.cmp(&right.name));
     declaration
+}
+
+/// Adds the project's files that a value names by their path from the playbook's directory.
+fn collect_files(value: &Value, directory: &Path, files: &mut BTreeSet<PathBuf>) {
+    match value {
+        Value::Str(name) if name.contains('/') => {
+            let path = offline::relocate(directory.join(&**name));
+            if path.is_file() && confinement::may_read(&path) {
+                files.insert(path);
+            }
+        }
+        Value::List(items) => items.iter().for_each(|item| collect_files(item, directory, files)),
+        Value::Map(entries) => {
+            entries.values().for_each(|item| collect_files(item, directory, files))
+        }
+        _ => {}
+    }
 }
 
 /// Records that tasks which are not evaluated may read any variable of this scope.
