@@ -195,9 +195,13 @@ impl<'a> Overview<'a> {
                 counts: columns.iter().map(sum).collect(),
             });
         }
+        // A diff evaluates only some hosts, so its unaffected groups are an arbitrary selection.
+        rows.retain(|row| {
+            self.annotations.review.is_none() || row.counts.iter().any(|count| *count > 0)
+        });
         rows.sort_by_key(|row| row.counts.iter().all(|count| *count == 0));
         let columns: Vec<&str> = columns.into_iter().map(|index| COLUMNS[index]).collect();
-        (!columns.is_empty()).then_some(GroupTable { columns, rows })
+        (!columns.is_empty() && !rows.is_empty()).then_some(GroupTable { columns, rows })
     }
 
     /// Returns the failures that stop hosts.

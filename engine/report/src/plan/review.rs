@@ -149,11 +149,16 @@ pub(crate) fn title_counts(review: &Review) -> Vec<String> {
 /// Returns the labels and values of what the diff chose to evaluate.
 pub(crate) fn scope_details(review: &Review) -> Vec<(&'static str, String)> {
     let mut details = Vec::new();
-    for scope in &review.scopes {
+    for scopes in
+        review.scopes.chunk_by(|a, b| a.directory == b.directory && a.playbooks == b.playbooks)
+    {
+        let scope = &scopes[0];
         if !scope.directory.is_empty() {
             details.push(("Directory", scope.directory.clone()));
         }
-        let inventory = scope.inventory.join(", ");
+        let inventories: Vec<String> =
+            scopes.iter().map(|scope| scope.inventory.join(", ")).collect();
+        let inventory = inventories.join("; ");
         details.push((
             "Inventory",
             if inventory.is_empty() { "none found".into() } else { inventory },

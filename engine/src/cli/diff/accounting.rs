@@ -124,6 +124,19 @@ pub(super) fn account(
         summaries.any(|summary| summary.findings.files.contains_key(&workspace.checkout.join(path)))
     };
     let selects_playbooks = survey.is_discovered && workspace.request.playbooks.is_empty();
+    let summaries = || compared.iter().flat_map(|scope| &scope.summaries);
+    let causes = summaries().flat_map(|summary| summary.findings.causes.values());
+    let missing_roles: Vec<Cause> =
+        causes.filter(|cause| cause.kind == CauseKind::Role).cloned().collect();
+    let is_empty_group = |name: &str| {
+        name != "all"
+            && name != "localhost"
+            && name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c))
+            && summaries().all(|summary| {
+                !summary.protections.contains_key(name)
+                    && summary.groups.get(name).is_none_or(Vec::is_empty)
+            })
+    };
     let mut accounts = Accounts::default();
     for (path, note) in &survey.files {
         let (mut effects, mut cause, mut is_used) = (Vec::new(), None, false);
@@ -168,10 +181,18 @@ pub(super) fn account(
             Some(format!("`{}` {why}", playbook.display()))
         } else if is_config {
             Some("only the settings that affect what tasks declare are compared".to_owned())
-        } else if is_used || !effects.is_empty() {
+        } else if is_used || !effects.is_empty() && note.owner.is_none() {
             effects.iter().find_map(|effect| effect.failure.clone())
         } else if note.is_auxiliary && note.playbooks.is_empty() {
             None
+        } else if note.is_named_by_variable && !missing_roles.is_empty() {
+            accounts.causes.extend(missing_roles.iter().cloned());
+            Some("a variable names it, probably for a role that is not installed".to_owned())
+        } else if let Some(pattern) = note.patterns.first()
+            && note.playbooks.iter().any(is_read)
+            && note.patterns.iter().flat_map(|pattern| pattern.split(',')).all(is_empty_group)
+        {
+            Some(format!("the inventory has no hosts for its play (`{pattern}`)"))
         } else {
             Some(describe_unused(
                 note,
@@ -183,6 +204,16 @@ pub(super) fn account(
             || cause.is_some()
             || note.owner.is_none() && note.playbooks.iter().any(is_read);
         accounts.may_differ |= reason.is_some() && (selects_playbooks || is_in_scope);
+        if reason.is_none()
+            && is_used
+            && !note.has_same_data
+            && workspace.request.extra_vars.is_empty()
+        {
+            reason = note.open_patterns.iter().find(|(playbook, _)| is_read(playbook)).map(|(_, pattern)| {
+                format!("only the default hosts of `{pattern}` were evaluated; select others with `-e`")
+            });
+            accounts.may_differ |= reason.is_some() && selects_playbooks;
+        }
         effects.retain(|effect| effect.failure.is_none());
         let status = if !effects.is_empty() {
             FileStatus::HasEffects

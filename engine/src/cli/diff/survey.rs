@@ -98,6 +98,12 @@ pub(super) struct FileNote {
     /// True if hosts besides the owner's may use those variables.
     pub(super) affects_other_hosts: bool,
     pub(super) is_inventory: bool,
+    /// True if an inventory variable holds its path.
+    pub(super) is_named_by_variable: bool,
+    /// The host patterns of the plays that use it, if those are known.
+    pub(super) patterns: BTreeSet<String>,
+    /// The host patterns of its playbooks that have a default which `-e` is meant to override.
+    pub(super) open_patterns: Vec<(PathBuf, String)>,
     /// True if only its comments or formatting have changed.
     pub(super) has_same_data: bool,
     /// True for documentation and the files of other tools.
@@ -310,6 +316,20 @@ impl SurveyRequest {
         let playbooks =
             reach.playbooks.iter().chain(owned).copied().chain(index.with_imports(path));
         note.playbooks = playbooks.map(Path::to_owned).collect();
+        for path in &note.playbooks {
+            let patterns = index
+                .playbooks
+                .get(path.as_path())
+                .into_iter()
+                .flat_map(|playbook| &playbook.patterns);
+            let open = patterns.filter(|pattern| {
+                pattern.contains("default(") && !pattern.contains("default('all')")
+            });
+            note.open_patterns.extend(open.map(|pattern| (path.clone(), pattern.clone())));
+        }
+        note.is_named_by_variable = note.owner.is_none() && !reach.by_owner.is_empty();
+        note.patterns =
+            reach.plays.iter().flat_map(|plays| plays.values()).flatten().cloned().collect();
         note.affects_other_hosts = !reach.playbooks.is_empty();
         note.readers = reach.readers.iter().copied().map(Path::to_owned).collect();
         (note, reach)
@@ -380,15 +400,14 @@ impl SurveyRequest {
     ) -> Vec<Target> {
         let (directory, sources) = (&scope.directory, self.inventory_paths(scope));
         let is_inventory_changed = self.changed.iter().any(|path| is_source(path, &sources));
-        let needs_hosts = is_inventory_changed
-            || reaches
-                .iter()
-                .flat_map(|reach| &reach.by_owner)
-                .any(|(owner, _)| *owner != Owner::Group("all"));
+        // A `constructed` inventory derives groups from variables.
+        let may_differ =
+            is_inventory_changed || self.changed.iter().any(|path| layout::owner(path).is_some());
         let read = |side: usize| {
             self.revisions[side].read_inventory(directory, scope.inventory[side].as_ref()?)
         };
-        let inventories = needs_hosts.then(|| Some([read(0)?, read(1)?])).flatten();
+        let inventories =
+            read(1).and_then(|new| Some([if may_differ { read(0)? } else { new.clone() }, new]));
         let mut targets = targets::select(tracer, playbooks, reaches, inventories.as_ref());
         if self.changed.contains(&directory.join("ansible.cfg"))
             || scope.inventory[0] != scope.inventory[1]

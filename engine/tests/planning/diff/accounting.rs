@@ -98,3 +98,12 @@ fn a_report_is_not_written_through_a_link_of_the_branch() {
     assert!(project.run(1, "diff --report markdown=diff.md").contains("cannot write the report"));
     assert!(!project.path(".target").exists());
 }
+
+#[test]
+fn a_play_with_default_hosts_does_not_vouch_for_the_others() {
+    let site = "- hosts: \"{{ tier | default('db') }}\"\n  tasks: [{group: {name: one}, when: tier is defined}]\n";
+    let project = repository(&[("site.yaml", site)]);
+    edit(&project, "site.yaml", "one", "two");
+    assert_eq!(statuses(&run_json(&project, 0, "diff")), ["site.yaml not_evaluated"]);
+    assert_eq!(statuses(&run_json(&project, 0, "diff -e tier=web")), ["site.yaml has_effects"]);
+}

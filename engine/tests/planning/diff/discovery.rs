@@ -134,3 +134,18 @@ fn a_missing_role_hides_no_effect_of_a_variable() {
     let report = run_json(&project, 0, "diff");
     assert!(change_lines(&report).contains(&"web-2 update group shop; gid: 2 -> 3".to_owned()));
 }
+
+#[test]
+fn other_hosts_are_evaluated_only_if_they_share_state() {
+    let project = repository(&[
+        ("site.yaml", "- hosts: db\n  roles: [db]\n- hosts: web\n  roles: [web]\n"),
+        ("roles/db/tasks/main.yaml", "- set_fact: {id: 1}\n- group: {name: db, gid: '{{ id }}'}\n"),
+        ("roles/web/tasks/main.yaml", "- group: {name: web, gid: 0}\n"),
+    ]);
+    edit(&project, "roles/db/tasks/main.yaml", "1", "2");
+    assert!(project.run(0, "diff").contains("Diff: 1 host, 1 to change."));
+    edit(&project, "roles/web/tasks/main.yaml", "0", "\"{{ hostvars['db-1'].id }}\"");
+    commit(&project);
+    edit(&project, "roles/db/tasks/main.yaml", "2", "3");
+    assert!(project.run(0, "diff").contains("Diff: 3 hosts, 3 to change."));
+}

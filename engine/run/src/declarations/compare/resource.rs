@@ -292,6 +292,11 @@ impl DeclarationGroup {
             old.attribute(&new.name)
                 .is_some_and(|old| !old.has_same_value(new) && is_hidden(new, old))
         });
+        if has_hidden_change && old.first().error.is_some() {
+            return Certainty::Unknown(
+                "the task no longer fails, and the old value is unknown".into(),
+            );
+        }
         if has_hidden_change {
             return Certainty::Unknown(format!(
                 "depends on {}",

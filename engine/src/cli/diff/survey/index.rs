@@ -13,6 +13,8 @@ use std::path::Path;
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum Item<'a> {
     File(&'a Path),
+    /// The plays of a playbook that have this host pattern.
+    Play(&'a Path, String),
     /// A role's directory.
     Role(&'a Path),
     /// A variable, as this file defines it.
@@ -20,6 +22,9 @@ pub(super) enum Item<'a> {
     /// Anything that is referred to by name, such as a variable or a group.
     Named(Reference),
 }
+
+/// The host patterns of some plays, by their playbook.
+pub(super) type Plays<'a> = BTreeMap<&'a Path, Vec<String>>;
 
 /// A file that contains plays.
 #[derive(Default)]
@@ -37,6 +42,10 @@ pub(super) struct Index<'a> {
     /// True if a role that the repository lacks may still be evaluated.
     pub(super) has_installed_roles: bool,
     pub(super) variable_files: HashSet<&'a Path>,
+    /// The variables that tasks set or register.
+    pub(super) task_variables: HashSet<String>,
+    /// The texts of all `Reference::NamePart`s.
+    name_parts: HashSet<String>,
     roles: HashSet<&'a Path>,
     /// Files and directories by their last component.
     by_name: HashMap<&'a str, BTreeSet<&'a Path>>,
@@ -97,14 +106,21 @@ impl<'a> Index<'a> {
                 self.add_definitions(path, &root);
             }
             Some(root) => {
-                references::scan_node("", &root, &mut found);
-                let items = root.as_list().unwrap_or_default();
-                let role_lists = items.iter().filter_map(|play| play.get("roles"));
-                let role_lists =
-                    role_lists.chain(root.get("dependencies")).filter_map(Node::as_list);
-                found.extend(role_lists.flatten().filter_map(references::role_reference));
                 self.add_nested_definitions(path, &root);
-                items.iter().filter(|_| may_be_playbook).for_each(|play| self.add_play(path, play));
+                for item in root.as_list().unwrap_or(std::slice::from_ref(&root)) {
+                    let mut found = References::new();
+                    references::scan_node("", item, &mut found);
+                    let roles =
+                        item.get("roles").or(item.get("dependencies")).and_then(Node::as_list);
+                    found
+                        .extend(roles.into_iter().flatten().filter_map(references::role_reference));
+                    let play = if may_be_playbook && root.as_list().is_some() {
+                        self.add_play(path, item)
+                    } else {
+                        None
+                    };
+                    self.add_references(&play.unwrap_or(Item::File(path)), path, found);
+                }
             }
             None => {
                 references::scan_template(text, &mut found);
@@ -124,19 +140,19 @@ impl<'a> Index<'a> {
         self.users.get(&Item::Named(reference)).into_iter().flatten()
     }
 
-    fn add_play(&mut self, path: &'a Path, play: &Node) {
+    /// Adds an entry of a playbook, and returns it if it is a play.
+    fn add_play(&mut self, path: &'a Path, play: &Node) -> Option<Item<'a>> {
         let keys = || entries(play).map(|(key, _)| playbook::short_name(key));
         if !keys().any(|key| matches!(key, "hosts" | "import_playbook")) {
-            return;
+            return None;
         }
         let playbook = self.playbooks.entry(path).or_default();
         playbook.has_own_content |= keys().any(|key| !matches!(key, "import_playbook" | "name"));
-        if let Some(hosts) = play.get("hosts") {
-            let parts = hosts.as_list().unwrap_or(std::slice::from_ref(hosts));
-            playbook
-                .patterns
-                .insert(parts.iter().filter_map(Node::as_str).collect::<Vec<_>>().join(","));
-        }
+        let hosts = play.get("hosts")?;
+        let parts = hosts.as_list().unwrap_or(std::slice::from_ref(hosts));
+        let pattern = parts.iter().filter_map(Node::as_str).collect::<Vec<_>>().join(",");
+        playbook.patterns.insert(pattern.clone());
+        Some(Item::Play(path, pattern))
     }
 
     fn add_definitions(&mut self, path: &'a Path, variables: &Node) {
@@ -156,6 +172,12 @@ impl<'a> Index<'a> {
         for (key, value) in entries(node) {
             if playbook::short_name(key) == "set_fact" {
                 self.add_definitions(path, value);
+                let words = value.as_str().into_iter().flat_map(str::split_whitespace);
+                let inline = words.filter_map(|word| word.split_once('=')).map(|(name, _)| name);
+                self.task_variables
+                    .extend(entries(value).map(|(name, _)| name).chain(inline).map(str::to_owned));
+            } else if key == "register" {
+                self.task_variables.extend(value.as_str().map(str::to_owned));
             } else {
                 self.add_nested_definitions(path, value);
             }
@@ -183,6 +205,10 @@ impl<'a> Index<'a> {
                         self.possible_users.entry(directory).or_default().insert(user.clone());
                     }
                     paths.into_iter().map(Item::File).collect()
+                }
+                Reference::NamePart(part) => {
+                    self.name_parts.insert(part.clone());
+                    vec![Item::Named(reference)]
                 }
                 _ => vec![Item::Named(reference)],
             };
@@ -283,6 +309,14 @@ impl<'a> Index<'a> {
                 users
             }
             Item::Definition(_, name) => vec![Item::Named(Reference::Variable(name.clone()))],
+            Item::Play(path, _) => vec![Item::File(path)],
+            Item::Named(Reference::Variable(name)) => {
+                let parts = self.name_parts.iter().filter(|part| name.contains(*part));
+                parts
+                    .map(|part| Item::Named(Reference::NamePart(part.clone())))
+                    .chain(recorded(item))
+                    .collect()
+            }
             Item::Role(_) | Item::Named(_) => recorded(item).collect(),
         }
     }
@@ -310,6 +344,22 @@ impl<'a> Index<'a> {
     ) -> BTreeSet<&'a Path> {
         let users = self.with_users(items, |_| false);
         files(&users).filter(|path| self.playbooks.contains_key(path)).collect()
+    }
+
+    /// Returns the plays that use any of the items, or `None` if a playbook uses them outside its plays.
+    pub(super) fn plays_using(
+        &self,
+        items: impl IntoIterator<Item = Item<'a>>,
+    ) -> Option<Plays<'a>> {
+        let mut plays = Plays::new();
+        for user in self.with_users(items, |item| matches!(item, Item::Play(..))) {
+            match user {
+                Item::Play(path, pattern) => plays.entry(path).or_default().push(pattern),
+                Item::File(path) if self.playbooks.contains_key(path) => return None,
+                _ => {}
+            }
+        }
+        Some(plays)
     }
 
     /// Returns a playbook and those that it imports, directly or not.

@@ -12,14 +12,16 @@ const MAX_DEPENDENT_PLAYBOOKS: usize = 8;
 
 /// Returns the playbooks that no other one imports, with each catalogue's entries in its place.
 pub(super) fn entry_points<'a>(index: &Index<'a>, changed: &BTreeSet<&Path>) -> Playbooks<'a> {
-    let inventory_changes: HashSet<&Item<'a>> =
-        index.direct_users(Reference::InventoryChange).collect();
+    let playbook_of =
+        |item: &Item<'a>| if let Item::Play(path, _) = item { Some(*path) } else { None };
+    let inventory_changes: HashSet<&Path> =
+        index.direct_users(Reference::InventoryChange).filter_map(playbook_of).collect();
     let is_catalogue = |path: &'a Path| {
         let (playbook, all) = (&index.playbooks[path], index.with_imports(path));
         !playbook.has_own_content
             && !changed.contains(path)
             && all.len() > MAX_DEPENDENT_PLAYBOOKS + 1
-            && !playbook.imports.iter().any(|path| inventory_changes.contains(&Item::File(path)))
+            && !playbook.imports.iter().any(|path| inventory_changes.contains(path))
     };
     let is_deployed =
         |path: &&Path| !layout::is_below(path, &["ansible_collections", "examples", "tests"]);

@@ -1,6 +1,6 @@
 //! Decides which playbooks and hosts a changed file may affect.
 
-use super::index::{Index, Item, files};
+use super::index::{Index, Item, Plays, files};
 use super::layout::{self, Owner};
 use super::references::Reference;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -13,6 +13,8 @@ pub(super) type Playbooks<'a> = BTreeSet<&'a Path>;
 pub(super) struct Reach<'a> {
     /// The playbooks that it may affect on any host.
     pub(super) playbooks: Playbooks<'a>,
+    /// The only plays that use it, if those are known.
+    pub(super) plays: Option<Plays<'a>>,
     /// The playbooks that it may affect only for one group or host.
     pub(super) by_owner: Vec<(Owner<'a>, Playbooks<'a>)>,
     /// The tasks files and templates that mention the change directly, or through variables.
@@ -23,8 +25,12 @@ pub(super) struct Tracer<'a> {
     pub(super) index: &'a Index<'a>,
     /// The playbooks that may read variables which they do not name.
     opaque: Playbooks<'a>,
-    /// The playbooks that may behave differently if they are limited to some hosts.
-    pub(super) needs_all_hosts: Playbooks<'a>,
+    /// The plays that may behave differently if the run is limited to some hosts. `None` for all.
+    pub(super) needs_all_hosts: Option<Plays<'a>>,
+    /// The playbooks that use `add_host` or `group_by`.
+    pub(super) changes_inventory: Playbooks<'a>,
+    /// The playbooks in which tasks on one host may affect other hosts.
+    pub(super) shares_state: Playbooks<'a>,
     /// The playbooks that may read such variables of other hosts.
     opaque_across_hosts: Playbooks<'a>,
     other_host_readers: HashSet<Item<'a>>,
@@ -35,12 +41,19 @@ impl<'a> Tracer<'a> {
         let other_host_readers: HashSet<_> =
             index.direct_users(Reference::OtherHosts).cloned().collect();
         let opaque = || index.direct_users(Reference::AnyVariable).cloned();
+        let readers = index
+            .task_variables
+            .iter()
+            .flat_map(|name| index.direct_users(Reference::Variable(name.clone())));
+        let shared = readers.filter(|item| other_host_readers.contains(item)).cloned();
         Tracer {
             index,
             opaque: index.playbooks_using(opaque()),
             opaque_across_hosts: index
                 .playbooks_using(opaque().filter(|item| other_host_readers.contains(item))),
-            needs_all_hosts: index.playbooks_using([Item::Named(Reference::PlayHosts)]),
+            shares_state: index.playbooks_using(shared),
+            changes_inventory: index.playbooks_using([Item::Named(Reference::InventoryChange)]),
+            needs_all_hosts: index.plays_using([Item::Named(Reference::PlayHosts)]),
             other_host_readers,
         }
     }
@@ -65,9 +78,11 @@ impl<'a> Tracer<'a> {
                 definitions.entry(file).or_default().push(name);
             }
         }
+        let is_direct = definitions.is_empty() && reach.by_owner.is_empty();
         for (file, names) in definitions {
             self.trace_variables(file, &names, &mut reach);
         }
+        reach.plays = is_direct.then(|| index.plays_using([Item::File(path)])).flatten();
         reach
     }
 
@@ -92,6 +107,12 @@ impl<'a> Tracer<'a> {
         // Only an evaluation shows that variables without readers have no effect.
         if playbooks.is_empty() || readers.iter().any(is_untraced) {
             playbooks = self.all_playbooks();
+        } else if layout::owner(file).is_some() {
+            let variables = names.iter().cloned().map(Reference::Variable);
+            reach.plays =
+                self.index.plays_using(variables.chain([Reference::AnyVariable]).map(Item::Named));
+        } else if self.index.role_of(file).is_some() {
+            reach.plays = self.index.plays_using([Item::File(file)]);
         }
         let users = self.index.with_users([Item::File(file)], |_| false);
         let loaders: Playbooks<'a> =

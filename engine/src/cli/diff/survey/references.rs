@@ -25,11 +25,13 @@ pub(super) enum Reference {
     Variable(String),
     /// A variable whose name is computed.
     AnyVariable,
+    /// A variable whose computed name contains this text.
+    NamePart(String),
     /// The hosts of a group, or with `None`, of any group.
     Group(Option<String>),
     /// The variables of other hosts.
     OtherHosts,
-    /// Something that depends on the other hosts of the play, such as `run_once`.
+    /// Something that depends on the other hosts of the play, such as `run_once` or their facts.
     PlayHosts,
     /// `add_host` or `group_by`, after which the inventory no longer decides a play's hosts.
     InventoryChange,
@@ -168,6 +170,16 @@ fn scan_expression(text: &str, found: &mut References) {
 fn scan_hostvars(rest: &str, found: &mut References) {
     if !rest.starts_with("[inventory_hostname]") {
         found.insert(Reference::OtherHosts);
+        let is_fact = |rest: &str| {
+            !["host", "port", "ssh", "user"]
+                .contains(&rest.split(|c: char| !c.is_alphabetic()).next().unwrap_or_default())
+        };
+        // Unless a variable is selected here, any fact may be read later.
+        if rest.split("ansible_").skip(1).any(is_fact)
+            || !rest.contains("][") && !rest.contains("].")
+        {
+            found.insert(Reference::PlayHosts);
+        }
     }
     let host_end = rest.strip_prefix('[').and_then(|inner| {
         let mut depth = 1;
@@ -183,8 +195,20 @@ fn scan_hostvars(rest: &str, found: &mut References) {
         Some(key)
             if literal_key(key).is_some()
                 || key.get(2..).is_some_and(|key| key.starts_with("ansible_")) => {}
-        Some(_) => _ = found.insert(Reference::AnyVariable),
+        Some(key) => {
+            _ = found.insert(name_part(key).map_or(Reference::AnyVariable, Reference::NamePart))
+        }
     }
+}
+
+/// Returns `_ip` if the text starts with a subscript such as `[item + '_ip']`.
+fn name_part(text: &str) -> Option<String> {
+    let (subscript, _) = text.strip_prefix('[')?.split_once(']')?;
+    let operands = || subscript.split(['+', '~']).map(str::trim);
+    let is_concatenation = operands().all(|operand| !operand.contains([' ', '|', '(', '[']));
+    let literal = operands()
+        .find_map(|operand| operand.strip_prefix(['"', '\''])?.strip_suffix(['"', '\'']))?;
+    is_concatenation.then(|| literal.to_owned())
 }
 
 /// Returns `key` if the text starts with `.key` or `['key']`.

@@ -1,6 +1,6 @@
 //! Selects the playbooks and hosts to evaluate with one inventory.
 
-use super::index::Item;
+use super::index::{Item, Plays};
 use super::layout::Owner;
 use super::reach::{Playbooks, Reach, Tracer};
 use super::references::{Reference, is_same_data};
@@ -22,62 +22,99 @@ pub(super) fn select<'a>(
     reaches: &[Reach<'a>],
     inventories: Option<&[Inventory; 2]>,
 ) -> Targets<'a> {
-    let mut everywhere: Playbooks<'a> =
-        reaches.iter().flat_map(|reach| &reach.playbooks).copied().collect();
-    let owned = reaches.iter().flat_map(|reach| &reach.by_owner);
-    let Some(inventories) = inventories else {
-        everywhere.extend(owned.flat_map(|(_, playbooks)| playbooks));
-        return everywhere.intersection(playbooks).map(|path| (*path, None)).collect();
-    };
-    let regrouping = tracer.index.playbooks_using([Item::Named(Reference::InventoryChange)]);
-    let (changed_hosts, readers) = compare_inventories(tracer, inventories);
-    everywhere.extend(readers);
-    let hosts_of = |owner: Owner<'_>| -> Hosts {
-        match owner {
-            Owner::Group(group) => {
-                inventories.iter().flat_map(|inventory| inventory.hosts_of(group)).collect()
-            }
-            Owner::Host(host) => Hosts::from([host.to_owned()]),
-        }
-    };
-    let mut changes: Vec<(Hosts, &Playbooks<'a>)> = Vec::new();
-    for (owner, playbooks) in owned {
-        if *owner == Owner::Group("all") {
-            everywhere.extend(playbooks);
-        }
-        changes.push((hosts_of(*owner), playbooks));
-    }
-    changes.extend((!changed_hosts.is_empty()).then_some((changed_hosts, playbooks)));
+    let (changed_hosts, readers) =
+        inventories.map(|both| compare_inventories(tracer, both)).unwrap_or_default();
     let mut targets = Targets::new();
     for playbook in playbooks.iter().copied() {
-        let relevant = || changes.iter().filter(|(_, playbooks)| playbooks.contains(playbook));
-        let hosts: Hosts = relevant().flat_map(|(hosts, _)| hosts).cloned().collect();
-        if everywhere.contains(playbook)
-            || regrouping.contains(playbook) && relevant().next().is_some()
-        {
+        let uses = |reach: &&Reach<'a>| {
+            reach.playbooks.contains(playbook)
+                || reach.by_owner.iter().any(|(_, users)| users.contains(playbook))
+        };
+        let reaches: Vec<&Reach<'a>> = reaches.iter().filter(uses).collect();
+        if readers.contains(playbook) {
             targets.insert(playbook, None);
-        } else if !hosts.is_empty() {
-            let imports = tracer.index.with_imports(playbook);
-            let patterns: BTreeSet<&String> =
-                imports.iter().flat_map(|path| &tracer.index.playbooks[path].patterns).collect();
-            let may_match = |pattern: &&String| {
-                let selects = |inventory: &Inventory| {
-                    inventory
-                        .select(pattern)
-                        .ok()
-                        .is_none_or(|found| found.iter().any(|host| hosts.contains(host)))
-                };
-                pattern.contains('{') || inventories.iter().any(selects)
-            };
-            if patterns.iter().any(may_match) {
-                targets.insert(
-                    playbook,
-                    (!tracer.needs_all_hosts.contains(playbook)).then_some(hosts),
-                );
+        } else if !reaches.is_empty() || !changed_hosts.is_empty() {
+            let hosts = inventories.and_then(|inventories| {
+                let imports = tracer.index.with_imports(playbook);
+                HostSelector { tracer, inventories, playbook, imports }
+                    .affected(&reaches, changed_hosts.clone())
+            });
+            if hosts.as_ref().is_none_or(|hosts| !hosts.is_empty()) {
+                targets.insert(playbook, hosts);
             }
         }
     }
     targets
+}
+
+/// Selects hosts for one playbook. Its methods return `None` for all hosts.
+struct HostSelector<'a, 'b> {
+    tracer: &'b Tracer<'a>,
+    inventories: &'b [Inventory; 2],
+    playbook: &'a Path,
+    imports: Playbooks<'a>,
+}
+
+impl<'a> HostSelector<'a, '_> {
+    /// Returns the hosts to evaluate for these changes, in addition to `hosts`.
+    fn affected(&self, reaches: &[&Reach<'a>], mut hosts: Hosts) -> Option<Hosts> {
+        for reach in reaches {
+            let mut is_everywhere = reach.playbooks.contains(self.playbook);
+            for (owner, _) in
+                reach.by_owner.iter().filter(|(_, users)| users.contains(self.playbook))
+            {
+                match *owner {
+                    Owner::Group("all") => is_everywhere = true,
+                    Owner::Group(group) => hosts.extend(
+                        self.inventories.iter().flat_map(|inventory| inventory.hosts_of(group)),
+                    ),
+                    Owner::Host(host) => _ = hosts.insert(host.to_owned()),
+                }
+            }
+            if is_everywhere {
+                // Plays without hosts are still loaded, for their mistakes.
+                hosts.extend(
+                    self.of_plays(reach.plays.as_ref()?).filter(|hosts| !hosts.is_empty())?,
+                );
+            }
+        }
+        let changes_inventory = self.tracer.changes_inventory.contains(self.playbook);
+        if hosts.is_empty() && !changes_inventory {
+            return Some(hosts);
+        }
+        let patterns =
+            self.imports.iter().flat_map(|path| &self.tracer.index.playbooks[path].patterns);
+        if let Some(all) = self.of_patterns(patterns)
+            && !changes_inventory
+        {
+            if all.is_disjoint(&hosts) {
+                return Some(Hosts::new());
+            } else if all.is_subset(&hosts) {
+                return None;
+            }
+        }
+        let is_independent = !changes_inventory
+            && !self.tracer.shares_state.contains(self.playbook)
+            && self.of_plays(self.tracer.needs_all_hosts.as_ref()?)?.is_disjoint(&hosts);
+        is_independent.then_some(hosts)
+    }
+
+    fn of_plays(&self, plays: &Plays<'a>) -> Option<Hosts> {
+        self.of_patterns(self.imports.iter().filter_map(|path| plays.get(path)).flatten())
+    }
+
+    fn of_patterns<'p>(&self, patterns: impl Iterator<Item = &'p String>) -> Option<Hosts> {
+        let mut hosts = Hosts::new();
+        for pattern in patterns {
+            if pattern.contains('{') {
+                return None;
+            }
+            for inventory in self.inventories {
+                hosts.extend(inventory.select(pattern).ok()?);
+            }
+        }
+        Some(hosts)
+    }
 }
 
 /// Returns the hosts whose groups or inline variables differ, and the playbooks in which that may affect
