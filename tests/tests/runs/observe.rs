@@ -87,7 +87,8 @@ const KERNEL_STATE: &str = "hostname; cat /proc/sys/net/ipv4/ip_default_ttl; ip 
     ipcs; grep /srv /proc/mounts; ls /dev/shm; ls /tmp | grep '^tmp'; pgrep -x sleep; lsattr /srv/kit/file; \
     stat -c %z /srv/kit/file; cd /proc/$(cat /run/crond.pid) && cat limits oom_score_adj && ps -o ni=,s= -C cron";
 
-const READ_ONLY: [&str; 52] = [
+const READ_ONLY: [&str; 53] = [
+    "localectl status",
     "timedatectl show --property=Timezone --value",
     "timedatectl | grep 'Time zone'",
     "hostnamectl --static",

@@ -95,7 +95,12 @@ impl Files<'_> {
             StepAction::Write(_) | StepAction::MakeLink(_) | StepAction::MakeHardLink(_)
         );
         let user = rustix::process::geteuid();
-        if !user.is_root() {
+        // Removing another user's file takes only write access to its directory, unless that is sticky.
+        let needs_no_ownership = matches!(operation, StepAction::Remove)
+            && directory
+                .as_ref()
+                .is_some_and(|(_, stat)| stat.mode & 0o1000 == 0 || stat.uid == user.as_raw());
+        if !user.is_root() && !needs_no_ownership {
             // Only root can change a file's owner, or modify another user's file.
             let owner = existing.map_or(user.as_raw(), |stat| stat.uid);
             let changes_foreign_file = sets_attributes

@@ -79,7 +79,12 @@ pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String
     if has_read(sandbox::NETWORK_STATE) && output.split_whitespace().any(is_countdown) {
         return Some("the remaining lifetime of an address or route".into());
     }
-    let (path, _) = seen.reads.iter().find(|(path, access)| is_volatile(path, **access, source))?;
+    // This program looks at the name of its tracer, to detect a container.
+    let runs_localectl = seen.reads.keys().any(|path| path.ends_with("localectl"));
+    let mut inputs = seen.reads.iter().filter(|(path, access)| {
+        !(runs_localectl && **access == Access::Metadata && path.ends_with("comm"))
+    });
+    let (path, _) = inputs.find(|(path, access)| is_volatile(path, **access, source))?;
     Some(format!("{}, whose results change by themselves", path.display()))
 }
 
