@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The release of Ansible that engine is compared with, along with its collections.
-pub const ANSIBLE: [&str; 2] = ["ansible-core==2.21.5", "ansible==14.5.0"];
+pub const ANSIBLE: [&str; 2] = ["ansible-core==2.22.0", "ansible==15.0.0"];
 
 /// Returns the directory with Ansible's executables, installing them on first use.
 ///
 /// # Errors
 /// See [`ensure_venv`].
 pub fn ansible_bin_dir() -> Result<PathBuf, Failure> {
-    Ok(ensure_ansible_venv("ansible-14.5.0", &ANSIBLE)?.join("bin"))
+    Ok(ensure_ansible_venv("ansible-15.0.0", &ANSIBLE)?.join("bin"))
 }
 
 /// Returns a cached virtual environment with these packages, creating it on first use.

@@ -3,6 +3,7 @@
 use clap::{Parser, Subcommand};
 use std::process::{Command, ExitCode};
 use tests::Hosts;
+use tests::hosts::Kind;
 
 /// Manage test hosts for manual testing.
 #[derive(Parser)]
@@ -17,6 +18,9 @@ enum Action {
     Up {
         /// Number of hosts
         count: usize,
+        /// Kind of host
+        #[arg(long, value_enum, default_value_t)]
+        kind: Kind,
         /// Debian packages to install on the hosts (comma-separated)
         #[arg(long, value_delimiter = ',')]
         packages: Vec<String>,
@@ -37,10 +41,10 @@ enum Action {
 
 fn run(action: Action) -> Result<ExitCode, Box<dyn std::error::Error>> {
     match action {
-        Action::Up { count, packages } => {
+        Action::Up { count, kind, packages } => {
             let packages: Vec<&str> = packages.iter().map(String::as_str).collect();
-            let hosts = Hosts::start_with(count, &packages)?;
-            print!("{}", hosts.inventory("root"));
+            let hosts = Hosts::start_kind(kind, count, &[&packages])?;
+            print!("{}", hosts.inventory(kind.login()));
             let directory = hosts.keep()?;
             eprintln!("inventory file: {}", directory.join("inventory.yaml").display());
         }

@@ -10,9 +10,15 @@ use std::process::{Command, Stdio};
 /// The sudo password of the user `carol`.
 pub const CAROLS_PASSWORD: &str = "correct horse";
 
-const RELEASE: &str = "bookworm";
+/// A Debian release.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Release {
+    Bookworm,
+    Trixie,
+}
+
 const PACKAGES: &str = "systemd,systemd-sysv,dbus,openssh-server,iproute2,sudo,nftables,iptables,ca-certificates,curl,procps,\
-iputils-ping,libpam-systemd,kmod,netbase,cron,unzip,xz-utils,bzip2,usr-is-merged";
+iputils-ping,libpam-systemd,kmod,netbase,cron,unzip,xz-utils,bzip2";
 
 /// The setup script for a new image; `$1` is carol's password.
 ///
@@ -77,8 +83,8 @@ pub(super) fn host_key(lower_dirs: &str) -> Result<String, Error> {
 
 /// Returns the overlayfs `lowerdir` list, topmost first, for hosts with these packages, and builds
 /// any layers that are missing. Each package set is a layer on top of the previous ones.
-pub(super) fn ensure_lower_dirs(sets: &[&[&str]]) -> Result<String, Error> {
-    let base = ensure_base_image()?.to_string_lossy().into_owned();
+pub(super) fn ensure_lower_dirs(release: Release, sets: &[&[&str]]) -> Result<String, Error> {
+    let base = ensure_base_image(release)?.to_string_lossy().into_owned();
     sets.iter().filter(|packages| !packages.is_empty()).try_fold(base, |below, packages| {
         let layer = ensure_layer(&below, packages)?;
         Ok(format!("{}:{below}", layer.display()))
@@ -90,11 +96,12 @@ pub(super) fn ensure_lower_dirs(sets: &[&[&str]]) -> Result<String, Error> {
 /// # Errors
 /// If the image cannot be built on this machine.
 pub fn prepare() -> Result<(), Error> {
-    ensure_base_image().map(drop)
+    ensure_base_image(Release::Bookworm).map(drop)
 }
 
-fn ensure_base_image() -> Result<PathBuf, Error> {
-    let _lock = lock("base")?;
+/// Returns the public key that every user authorizes, and creates the key pair on first use.
+fn ensure_public_key() -> Result<String, Error> {
+    let _lock = lock("key")?;
     if !private_key_path().exists() {
         run_program(
             "ssh-keygen",
@@ -112,20 +119,34 @@ fn ensure_base_image() -> Result<PathBuf, Error> {
         )?;
     }
     let public = private_key_path().with_extension("pub");
-    let authorized = std::fs::read_to_string(&public).map_err(io_error(&public))?;
+    std::fs::read_to_string(&public).map_err(io_error(&public))
+}
+
+fn ensure_base_image(release: Release) -> Result<PathBuf, Error> {
+    let (codename, packages, hooks): (_, _, &[&str]) = match release {
+        Release::Bookworm => (
+            "bookworm",
+            format!("{PACKAGES},usr-is-merged"),
+            &["--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr"],
+        ),
+        // Debian 13's minimal variant no longer includes these packages.
+        Release::Trixie => ("trixie", format!("{PACKAGES},e2fsprogs,login"), &[]),
+    };
+    let authorized = ensure_public_key()?;
+    let _lock = lock(codename)?;
     let image = cache_dir().join(format!(
         "base-{}",
-        digest(&format!("{RELEASE} {PACKAGES} {SETUP_SCRIPT} {CAROLS_PASSWORD} {authorized}"))
+        digest(&format!("{codename} {packages} {SETUP_SCRIPT} {CAROLS_PASSWORD} {authorized}"))
     ));
     if image.exists() {
         return Ok(image);
     }
-    let staging = cache_dir().join("base.new");
+    let staging = cache_dir().join(format!("{codename}.new"));
     if staging.exists() {
         std::fs::remove_dir_all(&staging).map_err(io_error(&staging))?;
     }
     eprintln!("building the test host image (first use only, about a minute)");
-    let packages = format!("--include={PACKAGES}");
+    let packages = format!("--include={packages}");
     // The image is disposable, so skip disk syncs. Keep the package lists, as real machines do.
     let options = [
         "--variant=minbase",
@@ -133,18 +154,12 @@ fn ensure_base_image() -> Result<PathBuf, Error> {
         "--dpkgopt=force-unsafe-io",
         "--skip=cleanup/apt",
     ];
-    let merged = "--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr";
     run_program(
         "mmdebstrap",
         &[
             &options[..],
-            &[
-                merged,
-                &packages,
-                RELEASE,
-                &staging.to_string_lossy(),
-                "http://deb.debian.org/debian",
-            ],
+            hooks,
+            &[&packages, codename, &staging.to_string_lossy(), "http://deb.debian.org/debian"],
         ]
         .concat(),
     )?;

@@ -1,5 +1,5 @@
 //! Real test hosts: systemd-nspawn machines with systemd and sshd but no Python, each an overlay on
-//! one Debian image.
+//! a Debian image. A [`Kind`] adds what companies' hosts have.
 //!
 //! Each set of hosts has a number that determines its names, bridge and network, so that suites can
 //! run in parallel. A file lock reserves the number. If a run is killed, the next run to take its
@@ -7,6 +7,7 @@
 
 mod cloud_image;
 mod image;
+mod kind;
 mod machine;
 mod partition;
 mod transport;
@@ -22,6 +23,7 @@ use transport::BusTransport;
 
 pub use cloud_image::cloud_image;
 pub use image::{CAROLS_PASSWORD, prepare};
+pub use kind::Kind;
 pub use partition::Partition;
 
 /// How many sets of hosts may exist at once.
@@ -218,6 +220,7 @@ impl SetNumber {
 /// Each has the users `root`, `ubuntu` (passwordless sudo) and `carol` (sudo with
 /// [`CAROLS_PASSWORD`]), all of which accept [`Hosts::key`].
 pub struct Hosts {
+    kind: Kind,
     number: SetNumber,
     machines: Vec<Machine>,
     keep: bool,
@@ -262,13 +265,31 @@ impl Hosts {
         packages: &[&[&str]],
         files: Option<&Path>,
     ) -> Result<Hosts, Error> {
+        Hosts::create(Kind::Plain, count, packages, files)
+    }
+
+    /// Like [`Hosts::start_with_sets`], for any kind of host.
+    ///
+    /// # Errors
+    /// See [`Hosts::start`]. Also if the kind's setup script fails.
+    pub fn start_kind(kind: Kind, count: usize, packages: &[&[&str]]) -> Result<Hosts, Error> {
+        Hosts::create(kind, count, packages, None)
+    }
+
+    fn create(
+        kind: Kind,
+        count: usize,
+        packages: &[&[&str]],
+        files: Option<&Path>,
+    ) -> Result<Hosts, Error> {
         if run_program("id", &["-u"])?.trim() != "0" {
             return Err(Error::NotRoot);
         }
         for program in ["systemd-nspawn", "mmdebstrap", "ssh", "ip", "mount"] {
             run_program("which", &[program]).map_err(|_| Error::Missing(program))?;
         }
-        let image = image::ensure_lower_dirs(packages)?;
+        let image =
+            image::ensure_lower_dirs(kind.release(), &[packages, &[kind.packages()]].concat())?;
         let lower_dirs =
             files.map_or_else(|| image.clone(), |files| format!("{}:{image}", files.display()));
         let number = SetNumber::reserve_free()?;
@@ -280,7 +301,7 @@ impl Hosts {
         )?;
         run_program("ip", &["link", "set", &bridge, "up"])?;
         let machines = (0..count).map(|index| number.machine(index, &lower_dirs)).collect();
-        let hosts = Hosts { number, machines, keep: false, transport: None };
+        let hosts = Hosts { kind, number, machines, keep: false, transport: None };
         hosts.write_ssh_files(&lower_dirs)?;
         hosts.boot(&hosts.machines)?;
         Ok(hosts)
@@ -291,7 +312,15 @@ impl Hosts {
     /// # Panics
     /// If the hosts cannot be started, because a test that did not run must not appear to pass.
     pub fn for_test(count: usize, packages: &[&str]) -> Hosts {
-        match Hosts::start_with(count, packages) {
+        Hosts::for_test_on(Kind::Plain, count, packages)
+    }
+
+    /// Like [`Hosts::for_test`], for any kind of host.
+    ///
+    /// # Panics
+    /// If the hosts cannot be started.
+    pub fn for_test_on(kind: Kind, count: usize, packages: &[&str]) -> Hosts {
+        match Hosts::start_kind(kind, count, &[packages]) {
             Ok(mut hosts) => {
                 hosts.transport = BusTransport::start_if_selected(&hosts);
                 hosts
@@ -307,9 +336,29 @@ impl Hosts {
         // The previous user of this number may have exited while its hosts were partitioned.
         self.remove_partition();
         machines.iter().try_for_each(|machine| {
-            machine
-                .wait_for_boot(|| self.run(machine.index(), "systemctl is-system-running --wait"))
+            machine.wait_for_boot(|| {
+                self.run(machine.index(), "systemctl is-system-running --wait")
+            })?;
+            self.run_setup_script(machine.index())
         })
+    }
+
+    fn run_setup_script(&self, index: usize) -> Result<(), Error> {
+        let Some(path) = self.kind.setup_script() else { return Ok(()) };
+        let script = std::fs::read_to_string(&path).map_err(io_error(&path))?;
+        let output = self.run(index, &script).map_err(io_error(Path::new("ssh")))?;
+        if output.status.success() {
+            return Ok(());
+        }
+        Err(Error::Failed {
+            operation: path.display().to_string(),
+            message: String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+        })
+    }
+
+    /// The kind of these hosts.
+    pub fn kind(&self) -> Kind {
+        self.kind
     }
 
     /// Gives every host a fresh file system and boots it again.
@@ -456,7 +505,7 @@ impl Hosts {
             case $1 in *:*) tree=/mnt && mount -t overlay overlay -o \"ro,lowerdir=$1\" /mnt || exit ;; esac
             tar -C $tree --exclude=./proc/* --exclude=./sys/* --exclude=./dev/* --exclude=./etc/apt/sources.list -c . | ssh -F \"$2\" \"$3\" \"$4\"";
         let (lower, config, node) = (
-            image::ensure_lower_dirs(&[packages])?,
+            image::ensure_lower_dirs(self.kind.release(), &[packages])?,
             self.ssh_config(),
             self.machines[index].node(),
         );
@@ -599,7 +648,7 @@ impl Hosts {
         let path = self.ssh_config();
         std::fs::write(&path, config).map_err(io_error(&path))?;
         let inventory = self.number.directory.join("inventory.yaml");
-        std::fs::write(&inventory, self.inventory("root")).map_err(io_error(&inventory))
+        std::fs::write(&inventory, self.inventory(self.kind.login())).map_err(io_error(&inventory))
     }
 }
 
