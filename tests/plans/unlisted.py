@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from apply_output import ApplyOutput, Change
@@ -39,6 +40,16 @@ def lists(entry: Entry, change: Change) -> bool:
         return False
     kind = change.kind if {entry.kind, change.kind} <= PATH_KINDS else entry.kind
     return matches(f"{kind} {entry.name}", change.resource)
+
+
+def resolve_unit_alias(entry: Entry, snapshot: Snapshot) -> Entry:
+    """Return the entry under its unit's real name, which a plan cannot know before the unit's package is installed."""
+    if entry.kind == "unit":
+        for directory in ("/etc/systemd/system", "/lib/systemd/system"):
+            path = snapshot.resolve(f"{directory}/{entry.name}", follow=True)
+            if path in snapshot.nodes:
+                return replace(entry, name=posixpath.basename(path))
+    return entry
 
 
 def is_absent(change: Change, snapshot: Snapshot) -> bool:
@@ -86,6 +97,8 @@ def find_unlisted_changes(plan: dict[str, Any], output: ApplyOutput, names: set[
         # A task's name may contain a placeholder, too.
         own = by_task.get(change.task) or [entry for entry in entries if matches(entry.task, change.task)]
         if not names & change.machines or is_quiet_command or any(lists(entry, change) for entry in own):
+            continue
+        if any(lists(resolve_unit_alias(entry, after), change) for entry in own):
             continue
         description = f"{change.action} by task {change.task!r}"
         if output.used_allowance(change):
