@@ -62,6 +62,33 @@ fn a_result_that_an_earlier_change_invalidates_is_not_trusted() {
 }
 
 #[test]
+fn a_guess_that_check_mode_cannot_repeat_does_not_refuse_the_apply() {
+    for (exists_in_plan, value, code) in [(true, "big", 0), (false, "big", 0), (true, "small", 5)] {
+        let project = project(
+            "
+    - {slurp: {src: size}, register: size}
+    - command: sh prepare
+    - setting: {path: new/size, value: \"{{ size.content | b64decode | trim }}\"}",
+        );
+        project.write("prepare", "mkdir -p new");
+        let directory = project.path("new");
+        if exists_in_plan {
+            std::fs::create_dir(&directory).unwrap();
+        }
+        let plan = project.run(0, "plan --out plan.json");
+        assert_eq!(plan.contains("! module setting"), !exists_in_plan, "{plan}");
+        if exists_in_plan {
+            std::fs::remove_dir(&directory).unwrap();
+        } else {
+            std::fs::create_dir(&directory).unwrap();
+        }
+        project.write("size", value);
+        project.run(code, "apply plan.json");
+        assert_eq!(project.path("new/size").exists(), code == 0);
+    }
+}
+
+#[test]
 fn a_module_without_check_mode_is_not_started() {
     let project = Project::with_tasks("\n    - eager: {}");
     project.write(

@@ -5,9 +5,10 @@
 
 use super::difference::{self, Difference};
 use super::loader::Vintage;
-use super::{Rules, tampering};
+use super::{ARGUMENTS_FIELD, Rules, tampering};
 use crate::{PlannedChange, PlannedResult};
 use protocol::change::Action;
+use protocol::model::kind::Kind;
 use protocol::model::permit::{Verdict, check};
 use protocol::model::planned::{Attribute, PlannedValue, ResourceChange};
 use std::collections::VecDeque;
@@ -59,6 +60,10 @@ pub(super) fn differences(
     };
     let mut differences = Vec::new();
     for planned in &planned {
+        if let Some(index) = position_of_other_guess(&planned.change, &unmatched) {
+            unmatched.remove(index);
+            continue;
+        }
         let index = unmatched.iter().position(|found| corresponds(planned, &found.change));
         if let Some(found) = index.and_then(|index| unmatched.remove(index)) {
             differences.extend(pair_differences(planned, &found, rules));
@@ -84,6 +89,26 @@ pub(super) fn differences(
     let unplanned = unmatched.iter().map(|found| &found.change).filter(|found| !is_allowed(found));
     differences.extend(unplanned.map(difference::unplanned_change));
     differences
+}
+
+/// Finds the call of an external module that was planned with the same arguments, if its check mode
+/// answered in only one of the two plans. After other changes, that answer is just a guess.
+fn position_of_other_guess(
+    planned: &ResourceChange,
+    found: &VecDeque<Loaded<'_>>,
+) -> Option<usize> {
+    let arguments = planned.attribute(ARGUMENTS_FIELD)?.after.fingerprint()?;
+    // The changes that a module reports have the module's name as their kind.
+    let is_guess_for = |guess: &ResourceChange, run: &ResourceChange| {
+        run.resource.kind() == Kind::Module
+            && guess.is_unknown_before()
+            && guess.resource.kind_name() == run.resource.name
+    };
+    found.iter().position(|Loaded { change, .. }| {
+        let found_arguments = || change.attribute(ARGUMENTS_FIELD)?.after.fingerprint();
+        (is_guess_for(planned, change) || is_guess_for(change, planned))
+            && found_arguments().is_some_and(|found| arguments.matches(found))
+    })
 }
 
 fn has_gaps(attribute: &Attribute) -> bool {
