@@ -93,7 +93,8 @@ fn replace(text: &str, replacement: impl Fn(&str) -> String) -> Cow<'_, str> {
 
 /// Returns true if a text has a URL with a password.
 pub fn is_in(text: &str) -> bool {
-    text.contains("://") && !find(text).is_empty()
+    // Every string of every result gets here, and a single byte is much faster to search for.
+    text.as_bytes().contains(&b':') && text.contains("://") && !find(text).is_empty()
 }
 
 /// Returns true if any string in a value has a URL with a password.

@@ -28,7 +28,12 @@ const ENVIRONMENT: &str = "environment";
 /// What an attempt of a task asks for. In a plan, its values may be unknown.
 #[derive(Debug, Clone)]
 pub struct Call {
-    parts: Map,
+    module: Value,
+    delegate: Value,
+    arguments: Value,
+    become_user: Option<Value>,
+    environment: Option<Value>,
+    content: Option<Value>,
     /// The known text of the arguments that are only partly unknown.
     texts: Vec<(String, Text)>,
     /// The same for content, of which only an [`Outline`] is stored.
@@ -43,18 +48,20 @@ pub struct Call {
 impl Call {
     /// Describes a call of a module. `delegate` is null if the task runs on its own host.
     pub fn new(module: &str, delegate: Value, mut arguments: Value) -> Call {
-        if let Value::Map(map) = &mut arguments {
-            let map = std::sync::Arc::make_mut(map);
+        if let Value::Map(map) = &mut arguments
+            && map.contains_key("validate")
+        {
             // A plan omits a validation command that it does not know.
-            map.shift_remove("validate");
-            // The order depends on `module_defaults` and `omit`.
-            map.sort_by_cached_key(|name, _| name.to_string());
+            std::sync::Arc::make_mut(map).shift_remove("validate");
         }
-        let parts = [("module", module.into()), ("delegate", delegate), (ARGUMENTS, arguments)];
-        let parts: Map = parts.into_iter().map(|(name, value)| (name.into(), value)).collect();
         Call {
-            is_secret: parts.values().any(Value::has_secret),
-            parts,
+            is_secret: delegate.has_secret() || arguments.has_secret(),
+            module: module.into(),
+            delegate,
+            arguments,
+            become_user: None,
+            environment: None,
+            content: None,
             texts: Vec::new(),
             partial_contents: Vec::new(),
             is_content_private: false,
@@ -65,15 +72,13 @@ impl Call {
     /// Sets the user that the task becomes.
     pub fn set_become_user(&mut self, user: Value) {
         self.is_secret |= user.has_secret();
-        self.parts.insert(BECOME_USER.into(), user);
+        self.become_user = Some(user);
     }
 
     /// Returns a call with only the module, the machine and the user of this one.
     pub fn target(&self) -> Call {
-        let part = |name: &str| self.parts.get(name).cloned();
-        let module = part("module").unwrap_or_default().to_string();
-        let mut target = Call::new(&module, part("delegate").unwrap_or_default(), Value::Null);
-        if let Some(user) = part(BECOME_USER) {
+        let mut target = Call::new(&self.module.to_string(), self.delegate.clone(), Value::Null);
+        if let Some(user) = self.become_user.clone() {
             target.set_become_user(user);
         }
         target
@@ -82,7 +87,7 @@ impl Call {
     /// Sets the digests of the content that the controller sends with the call.
     pub fn set_content(&mut self, digests: Value) {
         self.is_secret |= digests.has_secret();
-        self.parts.insert(CONTENT.into(), digests);
+        self.content = Some(digests);
     }
 
     /// Sets the known text around the gaps of an unknown argument.
@@ -109,12 +114,12 @@ impl Call {
 
     /// Sets the values of the task's `environment` keywords, outermost first.
     pub fn set_environment(&mut self, layers: Vec<Value>) {
-        self.parts.insert(ENVIRONMENT.into(), Value::list(layers));
+        self.environment = Some(Value::list(layers));
     }
 
     /// Returns true if `set_environment` was called.
     pub fn has_environment(&self) -> bool {
-        self.parts.contains_key(ENVIRONMENT)
+        self.environment.is_some()
     }
 
     /// Returns true if the plan may hide the known parts of content that has gaps.
@@ -141,10 +146,35 @@ impl Call {
         })
     }
 
+    fn parts(&self) -> impl Iterator<Item = (&'static str, &Value)> {
+        let parts = [
+            ("module", Some(&self.module)),
+            ("delegate", Some(&self.delegate)),
+            (ARGUMENTS, Some(&self.arguments)),
+            (BECOME_USER, self.become_user.as_ref()),
+            (ENVIRONMENT, self.environment.as_ref()),
+            (CONTENT, self.content.as_ref()),
+        ];
+        parts.into_iter().filter_map(|(name, value)| Some((name, value?)))
+    }
+
+    /// Returns the form that is fingerprinted.
+    fn to_value(&self) -> Value {
+        let mut parts: Map =
+            self.parts().map(|(name, value)| (name.into(), value.clone())).collect();
+        if let Some(Value::Map(arguments)) = parts.get_mut(ARGUMENTS) {
+            // The order depends on `module_defaults` and `omit`.
+            std::sync::Arc::make_mut(arguments).sort_by_cached_key(|name, _| name.to_string());
+        }
+        parts.into()
+    }
+
     /// Returns the position of each unknown value.
     fn gap_paths(&self) -> Vec<GapPath> {
         let mut paths = Vec::new();
-        find_gaps(&self.parts.clone().into(), &mut Vec::new(), &mut paths);
+        if self.parts().any(|(_, value)| value.first_unknown().is_some()) {
+            find_gaps(&self.to_value(), &mut Vec::new(), &mut paths);
+        }
         paths
     }
 
@@ -155,7 +185,7 @@ impl Call {
         is_secret: bool,
         fingerprinter: &Fingerprinter,
     ) -> (Fingerprint, Vec<Option<Value>>) {
-        let mut known = Value::from(self.parts.clone()).reveal_deep();
+        let mut known = self.to_value().reveal_deep();
         let fillings = gaps.iter().map(|path| take(&mut known, path)).collect();
         // No plan shows the environment, so it counts as a secret. Many tasks share it, and hashing
         // it separately lets them share the slow fingerprint too.

@@ -31,6 +31,11 @@ impl CallLog {
         }
     }
 
+    /// Returns true if the plan is only displayed, so that no apply is held to its calls.
+    pub fn is_only_displayed(&self) -> bool {
+        self.fingerprinter.is_none()
+    }
+
     /// Records that the plan cannot list all effects of a step on this machine.
     pub fn mark_disturbed(&self, machine: &str) {
         self.doubts.mark_machine(machine, Doubt::Step);

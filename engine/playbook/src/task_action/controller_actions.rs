@@ -72,7 +72,7 @@ pub enum Trait {
 
 /// Returns the action with this name, unless a module documents it.
 pub fn find(name: &str) -> Option<&'static Action> {
-    standalone_actions().find(|action| action.name == name)
+    ACTIONS.iter().find(|action| action.name == name && !action.traits.contains(&HasModule))
 }
 
 /// Returns the actions that no module documents, sorted by name.

@@ -135,7 +135,7 @@ async fn run_and_commit(
     offline::examine_task(&ctx);
     let started = Instant::now();
     let outcome = match step.is_include() {
-        true => include::request_include(&ctx, step, host).await,
+        true => Box::pin(include::request_include(&ctx, step, host)).await,
         false => ctx.run_loop().await,
     };
     check_mode_dependence::propagate(&ctx, step);

@@ -16,7 +16,7 @@ use protocol::change::{Action, Change};
 use protocol::model::format1::{is_unknown, minimum_version, read_name_pattern};
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
-use std::cell::RefCell;
+use std::cell::{LazyCell, RefCell};
 use std::pin::{Pin, pin};
 
 /// The arguments that may be unknown although the plan lists a task's changes, and that the listed
@@ -99,6 +99,7 @@ impl TaskContext<'_> {
         if let Some(call) = call.filter(|_| self.call_log().is_some()) {
             let has_effects = !outcome.changes.is_empty() || !outcome.unreported.is_empty();
             let delegate = outcome.delegate.clone();
+            outcome.calls.reserve_exact(1);
             outcome.calls.push(PlannedCall { call, shows_arguments, has_effects, delegate });
         }
         outcome
@@ -137,8 +138,16 @@ impl TaskContext<'_> {
         let action = &self.task.action;
         let are_names_unknown = (action.free_form.is_none() || !action.templates.is_empty())
             && args.get("_raw_params").is_some_and(|value| value.first_unknown().is_some());
-        let arguments =
-            if are_names_unknown { Value::unknown("args") } else { args.clone().into() };
+        // For the grants of a displayed plan, only the gaps matter.
+        let needs_arguments = !self.call_log().is_some_and(CallLog::is_only_displayed)
+            || args.values().any(|value| value.first_unknown().is_some());
+        let arguments = if are_names_unknown {
+            Value::unknown("args")
+        } else if needs_arguments {
+            args.clone().into()
+        } else {
+            Value::Null
+        };
         let become_user = become_user_name(self, scope, &delegate);
         let mut call = Call::new(module, delegate, arguments);
         if let Some(user) = become_user {
@@ -154,9 +163,11 @@ impl TaskContext<'_> {
         // The task reports an error if it runs.
         let environment: Vec<Value> =
             layers.map(|layer| layer.unwrap_or_else(|_| Value::unknown("environment"))).collect();
-        let may_run_program = !controller_actions::traits(module).only_touches_files
-            || action.args.iter().any(|(name, _)| name == "validate");
-        if !environment.is_empty() && may_run_program {
+        let may_run_program = || {
+            !controller_actions::traits(module).only_touches_files
+                || action.args.iter().any(|(name, _)| name == "validate")
+        };
+        if !environment.is_empty() && may_run_program() {
             call.set_environment(environment.clone());
         }
         with_tracked(|tracked| (tracked.call, tracked.environment) = (Some(call), environment));
@@ -186,18 +197,20 @@ impl TaskContext<'_> {
         if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(has_open_version)) {
             mark_disturbed();
         }
-        let are_changes_vague =
-            self.runs_command() || self.run.mode.will_be_applied() && has_name_with_gaps(outcome);
+        let are_changes_vague = LazyCell::new(|| {
+            self.runs_command() || self.run.mode.will_be_applied() && has_name_with_gaps(outcome)
+        });
         for PlannedCall { call, shows_arguments, has_effects, delegate } in &outcome.calls {
-            let is_binding =
-                are_changes_vague || call.has_environment() || call.has_private_content();
             let mut machines = delegate.as_deref().into_iter().chain([self.host]);
             let may_converge = !outcome.is_failure()
                 && machines.any(|machine| log.grants_declared_state(machine))
                 && call.is_known_except(&OPEN_ARGUMENTS);
-            if *shows_arguments || may_converge || *has_effects {
-                log.record_target(Caller::of(&self.task_info), self.host, call);
+            if !(*shows_arguments || may_converge || *has_effects) {
+                continue;
             }
+            log.record_target(Caller::of(&self.task_info), self.host, call);
+            let is_binding =
+                *are_changes_vague || call.has_environment() || call.has_private_content();
             let grant = if *shows_arguments {
                 Grant::Arguments
             } else if may_converge {

@@ -1,7 +1,6 @@
 //! Information that a task provides to the ledger and the lockout guard in addition to its request.
 
 use super::TaskContext;
-use crate::apply::run::records::skipped::definition_digest;
 use crate::vars::HostScope;
 use host::unstable::{EnvironmentValues, LoopItem, TaskSource};
 use language::diagnostic::Result;
@@ -39,8 +38,10 @@ impl TaskContext<'_> {
         if !self.run.tracks_skipped_tasks() || self.task_info.handler {
             return;
         }
+        let definition = self.run.records.source.definition_digest(self.task);
         self.run.progress.update_declared(self.host, |tasks| {
-            let skip = tasks.entry(self.task, &self.task_info.name, &self.task_info.place);
+            let skip =
+                tasks.entry(definition, self.task, &self.task_info.name, &self.task_info.place);
             for item in items {
                 skip.add(self.task_info.id, self.describe_item(item, false));
                 item.iter().for_each(|item| skip.add_item_text(&item.redacted().to_string()));
@@ -51,7 +52,7 @@ impl TaskContext<'_> {
     /// Forgets what the task has skipped, because it was evaluated too early and runs again.
     pub(crate) fn withdraw_skips(&self) {
         if self.run.tracks_skipped_tasks() {
-            let definition = definition_digest(self.task);
+            let definition = self.run.records.source.definition_digest(self.task);
             self.run.progress.update_declared(self.host, |tasks| {
                 tasks.0.withdraw(&definition, self.task_info.id)
             });
@@ -100,7 +101,7 @@ impl TaskContext<'_> {
             .filter(|_| self.task.looped.is_some() && !self.inherited.when.is_empty());
         let includes = lock(&self.batch.outline).include_chain(self.task_info.id);
         TaskSource {
-            definition: Some(definition_digest(self.task)),
+            definition: Some(self.run.records.source.definition_digest(self.task)),
             is_unnamed: self.task.name.is_none(),
             includes,
             loop_item: self.describe_item(item, scope.hidden),

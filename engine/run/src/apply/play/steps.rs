@@ -19,6 +19,8 @@ use std::sync::Arc;
 
 /// Executes one node of a play's graph: a step, a barrier, an include or a handler flush. Returns
 /// the nodes to add to the graph, if any. `continuation` lets the host's next step start early.
+///
+/// Every step in flight holds this future, so its rare branches are boxed.
 pub(crate) async fn visit(
     run: Arc<Run>,
     batch: Arc<Batch>,
@@ -75,10 +77,10 @@ pub(crate) async fn visit(
                 .iter()
                 .filter(|host| active.first() != Some(host))
                 .for_each(|host| run.record_unreached_as_skipped(host, &step));
-            batch.plan_possible_handler_hosts(&run, &step, &mut active).await;
+            Box::pin(batch.plan_possible_handler_hosts(&run, &step, &mut active)).await;
             if let Some(first) = active.first().cloned() {
                 let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
-                batch.run_step(&run, &step, &first, &active, &slot).await;
+                Box::pin(batch.run_step(&run, &step, &first, &active, &slot)).await;
             } else if !run.mode.is_apply() && unknown::is_in_rescue(&step) {
                 // Any host may be the first to need the rescue.
                 let sections = &step.context.sections;
@@ -87,8 +89,10 @@ pub(crate) async fn visit(
                 for host in hosts.iter().filter(may_fail) {
                     let slot = run.queues.push(host, None, None, batch.instance.batch.len());
                     let snapshot = slot.snapshot(false, false).await;
-                    unknown::plan_possible_rescue(&run, &batch, &step, host, &slot, &snapshot)
-                        .await;
+                    Box::pin(unknown::plan_possible_rescue(
+                        &run, &batch, &step, host, &slot, &snapshot,
+                    ))
+                    .await;
                 }
             }
             None
@@ -96,7 +100,7 @@ pub(crate) async fn visit(
         Vertex::Unfold { step, hosts } => {
             let edit = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
-                batch.flush_handlers(&run, &step, &hosts).await
+                Box::pin(batch.flush_handlers(&run, &step, &hosts)).await
             } else {
                 include::expand_includes(&run, &batch, &step, &hosts)
             };
@@ -192,7 +196,7 @@ impl Batch {
                     slot.wait_for_earlier_steps().await;
                     slot.wait_for_turn().await;
                     if should_run_step(run, step, host) {
-                        prune_points::prune(run, self, Some(step), for_hosts).await;
+                        Box::pin(prune_points::prune(run, self, Some(step), for_hosts)).await;
                     }
                 }
                 let mut may_start_early = pipelining::may_speculate(run, step);
@@ -259,7 +263,7 @@ impl Batch {
             && unknown::is_in_rescue(step)
             && run.progress.would_rescue_if_change_fails(host, &step.context.sections)
         {
-            unknown::plan_possible_rescue(run, self, step, host, slot, snapshot).await;
+            Box::pin(unknown::plan_possible_rescue(run, self, step, host, slot, snapshot)).await;
         }
     }
 }

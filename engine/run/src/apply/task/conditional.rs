@@ -34,6 +34,10 @@ impl TaskContext<'_> {
         if let Some(outcome) = offline::evaluate(self, scope, false) {
             return outcome;
         }
+        if self.started.get().is_none() && !self.slot.is_valid(self.snapshot) {
+            // The task was prepared too early, so this outcome is discarded.
+            return self.possible_outcome(scope, reason);
+        }
         let description = format!("the task `{}`", self.task_info.name);
         let affects_later_tasks = affects_later_tasks && !self.run.mode.is_apply();
         let work = async {

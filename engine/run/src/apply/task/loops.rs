@@ -188,7 +188,7 @@ impl TaskContext<'_> {
     /// Runs the task once, or for each item of its loop.
     pub(crate) async fn run_loop(&self) -> TaskOutcome {
         let Some(task_loop) = &self.task.looped else { return self.run_single(&self.scope).await };
-        match self.run_items(task_loop).await {
+        match Box::pin(self.run_items(task_loop)).await {
             Ok(outcome) => outcome,
             Err(error) => {
                 // As in Ansible, a false condition suppresses only undefined-variable errors in the

@@ -13,7 +13,7 @@ use protocol::messages::PendingHandler;
 use protocol::wire::{Completion, Mode, Operation, Permission, Request};
 use remote::unstable::{SentRequest, run_request, send_to_running_agents};
 use serde::de::DeserializeOwned;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Mutex;
 use transport::{Become, Connection, ConnectionKind};
 
@@ -28,7 +28,7 @@ pub(crate) struct LedgerUsage(Mutex<HashMap<String, HostUsage>>);
 struct HostUsage {
     logins: Vec<Login>,
     /// The names of the tasks that ran without `become`.
-    login_tasks: BTreeSet<String>,
+    login_tasks: HashSet<String>,
     delegated_tasks: BTreeSet<String>,
     delegates: BTreeSet<String>,
     /// The number of changes made by tasks that were delegated to this host; `None` without such tasks.
@@ -74,7 +74,7 @@ impl LedgerUsage {
 
     /// Returns the names of the tasks that have run on a host without `become`.
     pub(super) fn login_tasks(&self, host: &str) -> BTreeSet<String> {
-        lock(&self.0).get(host).map(|usage| usage.login_tasks.clone()).unwrap_or_default()
+        lock(&self.0).get(host).into_iter().flat_map(|usage| &usage.login_tasks).cloned().collect()
     }
 
     /// Records that another host's task has run on `delegate`.

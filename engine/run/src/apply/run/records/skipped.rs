@@ -23,12 +23,18 @@ pub struct DeclaredTasks(pub(crate) SkippedTasks);
 impl DeclaredTasks {
     /// Adds a skipped task.
     pub fn record_skipped(&mut self, task: &Task, name: &str, location: &str) {
-        self.entry(task, name, location).may_run = true;
+        self.entry(definition_digest(task), task, name, location).may_run = true;
     }
 
     /// Returns the entry of a task, to which the caller adds how the task was skipped.
-    pub(crate) fn entry(&mut self, task: &Task, name: &str, location: &str) -> &mut Skip {
-        let skip = self.0.entry(definition_digest(task));
+    pub(crate) fn entry(
+        &mut self,
+        definition: String,
+        task: &Task,
+        name: &str,
+        location: &str,
+    ) -> &mut Skip {
+        let skip = self.0.entry(definition);
         let module = short_name(&task.action.module);
         if module.starts_with("include") && module != "include_vars" {
             let target = task
@@ -57,7 +63,7 @@ impl DeclaredTasks {
     /// Adds a task that certainly does not run on the host.
     pub(crate) fn add_omitted_task(&mut self, task: &Task) {
         let (name, location) = unrendered_name_and_location(task);
-        self.entry(task, name, &location).add(0, LoopItem::default());
+        self.entry(definition_digest(task), task, name, &location).add(0, LoopItem::default());
     }
 
     /// Records that the task at `location` (`file:line`) has started.

@@ -1,13 +1,14 @@
 //! The repository, inventory and playbook files that a run's tasks come from. Together they decide
 //! which records on a machine belong to the run.
 
+use super::skipped::definition_digest;
 use crate::apply::run::{PlayOccurrence, Run};
 use host::unstable::{InventoryId, RunScope, Stage, TaskSource};
 use language::files::checkout::repository_root;
 use language::files::project::Project;
 use language::locks::{lock, read};
 use playbook::controller_actions::traits;
-use playbook::{Item, Play, short_name};
+use playbook::{Item, Play, Task, short_name};
 use protocol::hash_map::HashMap;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -25,6 +26,8 @@ pub(crate) struct RunSource {
     inventory: OnceLock<(PathBuf, InventoryId)>,
     pub(super) former_inventories: Mutex<HashMap<String, BTreeSet<InventoryId>>>,
     position: Mutex<Position>,
+    /// By the address of the task, which the entry keeps from being reused.
+    definition_digests: Mutex<HashMap<usize, (Arc<Task>, String)>>,
 }
 
 #[derive(Default)]
@@ -60,6 +63,13 @@ fn sets_variables(play: &Play) -> bool {
 }
 
 impl RunSource {
+    /// Returns [`definition_digest`], computed once for all hosts.
+    pub(crate) fn definition_digest(&self, task: &Arc<Task>) -> String {
+        let mut digests = lock(&self.definition_digests);
+        let entry = digests.entry(Arc::as_ptr(task).addr());
+        entry.or_insert_with(|| (task.clone(), definition_digest(task))).1.clone()
+    }
+
     /// Stores the run's playbooks and their plays.
     pub(crate) fn set_playbooks(
         &self,
