@@ -87,6 +87,12 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
             "variables are read from the directory of the top-level playbook",
         )
     },
+    unsupported(
+        "defaults",
+        "vars_plugins",
+        "ANSIBLE_VARS_PLUGINS",
+        "vars plugins do not run, so their variables are not set",
+    ),
     UnsupportedSetting {
         supported_values: &[
             "host_group_vars",
