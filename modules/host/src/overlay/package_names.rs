@@ -107,7 +107,8 @@ pub(crate) struct PackageName(Vec<String>);
 
 impl PackageName {
     pub(crate) fn of(name: &str) -> PackageName {
-        PackageName(words(name))
+        // A Python library is named after what it talks to, and installs none of that.
+        PackageName(if name.starts_with("python3-") { Vec::new() } else { words(name) })
     }
 }
 
@@ -134,7 +135,8 @@ mod tests {
             ("zucchini", HostObject::Unit("shop.service"), None),
             ("tcpdump", path("/etc/shop/tcp"), None),
             ("log-rotator", path("/var/log/shop"), None),
-            ("python3-yaml", path("/etc/shop.yaml"), None),
+            ("yaml-tools", path("/etc/shop.yaml"), None),
+            ("python3-zucchini", path("/etc/zucchini"), None),
         ] {
             let found = ProvidingPackage::of(object).match_strength(&PackageName::of(package));
             assert_eq!(found, expected, "{package} {object:?}");
