@@ -190,6 +190,7 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
             builder.inventory.warnings.extend(
                 skipped_errors
                     .into_iter()
+                    .take(1)
                     .map(|e| e.note(format!("`{}` is skipped", inner.display()))),
             );
         }
@@ -246,11 +247,24 @@ fn read_file(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
         yaml::read(&toml::parse(&source)?, builder);
         return Ok(());
     }
-    if !matches!(lowercase_extension(path).as_str(), "" | "yml" | "yaml" | "json") {
+    if !matches!(lowercase_extension(path).as_str(), "" | "yml" | "yaml" | "json")
+        && !is_constructed_config(&source, &builder.options)
+    {
         ini::read(&source, builder);
         return Ok(());
     }
     read_yaml_or_ini(&source, builder)
+}
+
+/// Returns true for a `.config` file that the `constructed` plugin reads. Ansible needs the plugin in
+/// `enable_plugins` for that. A diff may lack the deployed `ansible.cfg`, so it assumes the setting.
+fn is_constructed_config(source: &Source, options: &ReadOptions) -> bool {
+    let is_constructed =
+        |name: &str| playbook::short_name(name.trim_matches([' ', '"', '\''])) == "constructed";
+    let is_assumed = options.enabled.is_empty() && language::confinement::is_active();
+    lowercase_extension(source.path()) == "config"
+        && (is_assumed || options.enabled.iter().any(|name| is_constructed(name)))
+        && source.text().lines().filter_map(|line| line.strip_prefix("plugin:")).any(is_constructed)
 }
 
 /// Reads a source as YAML if it is a dictionary, or else as INI. If both fail, returns the error

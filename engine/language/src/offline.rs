@@ -5,6 +5,7 @@
 //! [`Cause`]. An error in the project is recorded as a [`Mistake`], and the rest still loads. The
 //! commands that plan or apply never call [`enable`], so for them nothing here has any effect.
 
+mod assumptions;
 mod cause;
 mod checkout;
 mod findings;
@@ -13,13 +14,16 @@ mod recorder;
 mod variables;
 
 use crate::confinement;
+pub use assumptions::{assume_project_variables, assume_role, variables_directory};
 pub use cause::{Cause, CauseKind};
-pub use checkout::{deployed_root, is_private, locate_project_file, relocate, set_checkout};
+pub use checkout::{
+    deployed_root, is_in_repository, is_private, locate_project_file, relocate, set_checkout,
+};
 pub use findings::{FileUse, Findings, Mistake, UnevaluatedTask};
 pub(crate) use ignore_rules::matches_wildcards;
 pub use recorder::{
-    causes, findings, mistakes, record_file, record_mistake, record_read, record_task,
-    record_unevaluated, record_variable_directory, tolerate, without_use,
+    causes, findings, mistakes, record_file, record_handler, record_mistake, record_read,
+    record_task, record_unevaluated, record_variable_directory, tolerate, without_use,
 };
 use std::sync::atomic::{AtomicBool, Ordering};
 pub use variables::{

@@ -3,6 +3,12 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The kind of the resource that stands for a role that is not installed.
+pub const MISSING_ROLE_KIND: &str = "role";
+
+/// The field with the diff of a template's source, for content that cannot be rendered.
+pub const TEMPLATE_FIELD: &str = "template source";
+
 /// The `review` field of a diff. Paths are relative to the repository unless stated otherwise.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -17,6 +23,10 @@ pub struct Review {
     pub old_problems: Vec<Problem>,
     /// The changes to how tasks run.
     pub settings: Vec<SettingChange>,
+    /// The changed variables whose effects the changes to resources may not show.
+    pub variables: Vec<VariableChange>,
+    /// The commands that only the base revision runs.
+    pub removed_commands: Vec<RemovedCommand>,
     /// Why changes are unknown.
     pub causes: Vec<UnknownCause>,
 }
@@ -110,4 +120,26 @@ pub struct UnknownCause {
     pub inputs: Vec<String>,
     /// The step.
     pub remedy: String,
+}
+
+/// A variable whose definition has changed in the same way on some hosts.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct VariableChange {
+    /// Its name.
+    pub name: String,
+    /// The old definition as it is written, or `None` if there was none.
+    pub before: Option<String>,
+    /// The new definition.
+    pub after: Option<String>,
+    /// The hosts.
+    pub hosts: Vec<String>,
+}
+
+/// A command that no longer runs. Unlike a resource, it leaves nothing to prune.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RemovedCommand {
+    /// Its kind and name, such as `command make install`.
+    pub description: String,
+    /// The hosts.
+    pub hosts: Vec<String>,
 }

@@ -401,6 +401,7 @@ pub(super) fn find(
         path.is_dir() && language::confinement::may_read(path) && !offline::is_private(path)
     };
     let local_path = candidates.map(offline::relocate).find(is_role);
+    let local_path = local_path.or_else(|| offline::assume_role(name, playbook_dir));
     offline::deployed_root().into_iter().for_each(language::plugins::add_base_dir);
     let is_bundled = local_path.is_none();
     let Some(path) = local_path.or_else(|| bundled_role_path(name)) else {

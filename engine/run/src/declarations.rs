@@ -11,8 +11,8 @@ mod preflight;
 mod snapshot;
 mod spool;
 
-pub use collector::Collector;
 pub(crate) use collector::FileContent;
+pub use collector::{ChangedVariables, Collector};
 pub(crate) use compare::{BECOME_USER, describe_unknown_inputs};
 pub use compare::{Comparison, Effect, Effects, compare};
 use language::confinement::{Identity, IdentityBuilder};
@@ -137,6 +137,18 @@ pub(crate) struct Origin {
     pub(crate) playbook: String,
     /// The template or file that the task copies.
     pub(crate) source: Option<String>,
+    /// The notified names that only a missing role can have.
+    pub(crate) missing_handlers: Vec<String>,
+    /// The locations of the tasks of which one must report a change, if nothing else is unknown.
+    pub(crate) triggers: Vec<String>,
+    /// A hash of the task's arguments as they are written.
+    pub(crate) text_hash: u64,
+    /// The parts of the task that could not be evaluated, as they are written.
+    pub(crate) text: BTreeMap<String, String>,
+    /// The [`ChangedVariables::dependents`] that the task or its template names.
+    pub(crate) variables: Vec<String>,
+    /// True for `no_log` and `diff: false`.
+    pub(crate) is_hidden: bool,
     pub(crate) task_settings: Settings,
     pub(crate) play_settings: Settings,
 }

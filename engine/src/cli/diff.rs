@@ -5,6 +5,7 @@
 
 mod access;
 mod accounting;
+mod attribution;
 mod base;
 mod comparison;
 mod evaluation;

@@ -1,14 +1,17 @@
 //! `engine diff`: what it reports for two revisions.
 
 mod accounting;
+mod attribution;
 mod discovery;
 mod handlers;
 mod imported_snapshots;
+mod layouts;
 mod resources;
 mod safety;
 mod settings;
 mod snapshots;
 mod unknowns;
+mod written;
 
 use crate::support::launcher;
 use crate::support::project::Project;
@@ -384,4 +387,27 @@ fn query_arguments_are_compared_but_not_shown() {
     let report = run_json(&project, 0, DIFF);
     assert_eq!(change_lines(&report).len(), 2, "{report}");
     assert!(!report.to_string().contains("canary"), "{report}");
+}
+
+#[test]
+fn a_removed_command_no_longer_runs_and_leaves_nothing_to_prune() {
+    let project = repository(&[("site.yaml", &playbook(" [command: {argv: [ip, -6, 'a b']}]"))]);
+    project.write("site.yaml", playbook(" []"));
+    let output = project.run(2, "diff --detailed-exitcode");
+    assert!(output.contains("No longer run:\n  command ip -6 'a b' on db-1"), "{output}");
+    assert!(!output.contains("declared") && !output.contains("no changes"), "{output}");
+}
+
+#[test]
+fn carriage_returns_are_shown_only_if_line_endings_differ() {
+    let project = repository(&[
+        ("site.yaml", &playbook(" [copy: {src: a, dest: /a}]")),
+        ("a", "one\r\ntwo\r\n"),
+    ]);
+    for (content, is_shown) in
+        [("one\r\nsix\r\n", false), ("one\ntwo\n", true), ("one\r\ns\rix\r\n", true)]
+    {
+        project.write("a", content);
+        assert_eq!(project.run(0, "diff").contains("\\u{d}"), is_shown, "{content:?}");
+    }
 }

@@ -36,8 +36,17 @@ impl SubstituteHosts {
 /// `path` defines. The variables that the source would provide are unknown.
 pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     let content = inputs::read(path).map_err(|e| file_read_error(path, &e))?;
+    let content = plugin_settings(path, &content).map_or(content, String::into_bytes);
     add_hosts(path, &Cause::of_file(CauseKind::Inventory, path).record_with(&content), builder);
     Ok(())
+}
+
+/// Returns the settings in a plugin's file, without its comments and formatting.
+fn plugin_settings(path: &Path, content: &[u8]) -> Option<String> {
+    let text = std::str::from_utf8(content).ok().filter(|text| !text.starts_with("#!"))?;
+    let documents = language::yaml::parse(&language::source::Source::new(path, text)).ok()?;
+    let root = documents.nodes.first().filter(|root| root.get("plugin").is_some())?;
+    Some(root.raw_value().to_string())
 }
 
 /// In a tolerant process, turns the failure of a dynamic source into a warning and substitute hosts.

@@ -184,12 +184,22 @@ impl Cause {
     /// Returns true for a role whose variables conventionally have names such as `variable`:
     /// `nginx_port` for `acme.nginx`.
     pub fn is_role_of(&self, variable: &str) -> bool {
-        if self.kind != CauseKind::Role {
-            return false;
-        }
-        let role = self.name.rsplit(['.', '/']).next().unwrap_or_default().replace('-', "_");
-        let prefix = role.trim_start_matches("ansible_").trim_start_matches("role_");
-        variable.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
+        self.role_prefix().is_some_and(|prefix| {
+            variable
+                .strip_prefix(&prefix)
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
+        })
+    }
+
+    /// For a role, returns the word with which its variables conventionally start.
+    pub fn role_prefix(&self) -> Option<String> {
+        let role = self
+            .name
+            .rsplit(['.', '/'])
+            .next()
+            .filter(|_| self.kind == CauseKind::Role)?
+            .replace('-', "_");
+        Some(role.trim_start_matches("ansible_").trim_start_matches("role_").to_owned())
     }
 }
 

@@ -29,6 +29,11 @@ pub(super) fn root() -> &'static Path {
     })
 }
 
+/// Returns true if a path leads to a file of the repository, which its reviewers can read.
+pub fn is_in_repository(path: &Path) -> bool {
+    path.canonicalize().is_ok_and(|path| path.starts_with(root()))
+}
+
 pub(super) fn working_directory() -> PathBuf {
     resolve_missing(Path::new(""))
 }

@@ -18,6 +18,10 @@ pub struct Findings {
     pub files: BTreeMap<PathBuf, FileUse>,
     /// The tasks that were skipped, wholly or in part, on a guess.
     pub unevaluated: Vec<UnevaluatedTask>,
+    /// The directories that were used although nothing in the repository makes Ansible search them.
+    pub assumed_directories: BTreeSet<PathBuf>,
+    /// The handlers that roles notify, each with the mistake that applies unless a missing role has it.
+    pub(super) handlers: BTreeMap<String, Option<Mistake>>,
     /// The names of the tasks that any host has reached.
     pub(super) tasks: BTreeSet<String>,
     /// The hosts that have reached any task.
@@ -89,6 +93,10 @@ pub struct UnevaluatedTask {
     pub name: String,
     /// `file:line`.
     pub place: String,
+    /// The module's name.
+    pub module: String,
+    /// The parts of the task as they are written, if they may be shown.
+    pub text: BTreeMap<String, String>,
     /// What may make the guess wrong.
     pub cause: Cause,
     /// A digest of the task and its inputs.
@@ -98,6 +106,24 @@ pub struct UnevaluatedTask {
 }
 
 impl Findings {
+    /// Returns a mistake for each handler or directory that `base` has found, but that this revision
+    /// only assumes.
+    pub fn lost_since(&self, base: &Findings) -> Vec<Mistake> {
+        let handlers =
+            self.handlers.iter().filter(|(name, _)| base.handlers.get(*name) == Some(&None));
+        let directories = self.assumed_directories.difference(&base.assumed_directories);
+        let directories = directories
+            .filter(|directory| base.files.keys().any(|file| file.starts_with(directory)));
+        let directories = directories.map(|directory| Mistake {
+            file: Some(directory.clone()),
+            line: 0,
+            summary: "a playbook needs this directory, which is not on its search path".to_owned(),
+            source_line: String::new(),
+            hints: vec!["set `roles_path`, or keep the playbook beside the directory".to_owned()],
+        });
+        handlers.filter_map(|(_, mistake)| mistake.clone()).chain(directories).collect()
+    }
+
     /// Returns the unevaluated tasks that have been added, changed or removed since `base`.
     pub fn changed_unevaluated(&self, base: &Findings) -> Vec<UnevaluatedTask> {
         let mut tasks = self.unevaluated_unlike(base);

@@ -20,6 +20,8 @@ struct Recorded {
     unevaluated: BTreeMap<(String, String), UnevaluatedTask>,
     tasks: BTreeSet<String>,
     hosts: BTreeSet<String>,
+    assumed_directories: BTreeSet<PathBuf>,
+    handlers: BTreeMap<String, Option<Mistake>>,
 }
 
 static RECORDED: LazyLock<Mutex<Recorded>> = LazyLock::new(Mutex::default);
@@ -95,6 +97,18 @@ pub fn record_variable_directory(directory: &str, name: &str, file_use: FileUse)
     });
 }
 
+pub(super) fn record_assumed_directory(path: &Path) {
+    update(|recorded| _ = recorded.assumed_directories.insert(path.to_owned()));
+}
+
+/// Records that a role notifies a handler. `error` is set if only a missing role can have that handler.
+pub fn record_handler(role: &str, handler: &str, error: Option<&Diagnostic>) {
+    update(|recorded| {
+        let mistake = recorded.handlers.entry(format!("{role} : {handler}")).or_default();
+        *mistake = mistake.take().or_else(|| error.map(Mistake::of));
+    });
+}
+
 /// Records that a host has reached a task.
 pub fn record_task(host: &str, name: &str) {
     update(|recorded| {
@@ -136,6 +150,8 @@ pub fn findings() -> Findings {
         unevaluated: recorded.unevaluated.values().cloned().collect(),
         tasks: recorded.tasks.clone(),
         hosts: recorded.hosts.clone(),
+        assumed_directories: recorded.assumed_directories.clone(),
+        handlers: recorded.handlers.clone(),
     }
 }
 

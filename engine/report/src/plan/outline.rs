@@ -479,7 +479,9 @@ fn is_package_version_change(change: &PlannedChange) -> bool {
 /// Returns true if a field's diff needs the field's name above it. A task that the plan cannot
 /// simulate may have several multi-line arguments.
 pub(crate) fn is_argument_diff(change: &PlannedChange, field: &PlannedField) -> bool {
-    change.action == Action::Run && field.diff.is_some()
+    let is_input = change.kind == plan::review::MISSING_ROLE_KIND
+        || field.name == plan::review::TEMPLATE_FIELD;
+    (change.action == Action::Run || is_input) && field.diff.is_some()
 }
 
 /// Returns the script of a `Run` change if it has several lines. No other name is rendered on
@@ -549,11 +551,32 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
     }
 }
 
+/// Removes the carriage returns from a diff whose old and new lines all end in CRLF. Any other
+/// carriage return stays visible, because it may be the change.
+fn without_common_crlf(diff: &str) -> Cow<'_, str> {
+    let lines = || diff.split_terminator('\n').filter(|line| !line.starts_with('@'));
+    // The marker for a missing final newline follows a line without any ending.
+    let with_next = lines().zip(lines().skip(1).chain([""]));
+    let mut ended = with_next.filter(|(line, next)| {
+        !line.starts_with('\\') && (!next.starts_with('\\') || line.ends_with('\r'))
+    });
+    let has_crlf =
+        |sign: char| lines().any(|line| line.starts_with([' ', sign]) && line.ends_with('\r'));
+    if ended.all(|(line, next)| line.ends_with('\r') && !next.starts_with('\\'))
+        && has_crlf('-')
+        && has_crlf('+')
+    {
+        diff.replace("\r\n", "\n").into()
+    } else {
+        diff.into()
+    }
+}
+
 /// Returns the unified diff of a multi-line string attribute, or of a long list or dictionary
 /// rendered as YAML under the attribute's name.
 pub(crate) fn field_diff(field: &PlannedField) -> Option<Cow<'_, str>> {
     if let Some(diff) = &field.diff {
-        return Some(diff.into());
+        return Some(without_common_crlf(diff));
     }
     let is_structure = |value: &Value| matches!(value, Value::Map(_) | Value::List(_));
     let is_long =

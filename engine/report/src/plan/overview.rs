@@ -248,6 +248,13 @@ impl<'a> Overview<'a> {
                 return Vec::new();
             }
             listed.extend(
+                review
+                    .removed_commands
+                    .iter()
+                    .flat_map(|command| &command.hosts)
+                    .map(String::as_str),
+            );
+            listed.extend(
                 review.settings.iter().flat_map(|setting| &setting.hosts).map(String::as_str),
             );
         }

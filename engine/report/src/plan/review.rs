@@ -1,13 +1,17 @@
 //! The lists that a diff adds to a report, independent of the format.
 
 use super::text::format_hosts_abbreviated;
-use indexmap::IndexMap;
-use plan::review::{ChangedFile, FileStatus, Problem, Review, SettingChange};
+use indexmap::{IndexMap, IndexSet};
+use plan::review::{
+    ChangedFile, FileStatus, Problem, RemovedCommand, Review, SettingChange, VariableChange,
+};
+use plan::unified_diff::unified_with_context;
 use terminal::plural::pluralize;
 
 /// The number of effects, tasks or causes that an item names. The others are counted.
 const MAX_NAMES: usize = 3;
 const MAX_OLD_PROBLEMS: usize = 5;
+const MAX_VARIABLE_LINES: usize = 40;
 /// The number of files with the same reason that are named.
 const MAX_FILES_PER_ITEM: usize = 10;
 
@@ -89,6 +93,18 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
             review.new_problems.iter().map(new_problem_item).collect(),
         ),
         (
+            "removed-commands",
+            "No longer run",
+            Normal,
+            review.removed_commands.iter().map(removed_command_item).collect(),
+        ),
+        (
+            "variables",
+            "Changed variables with unknown effects",
+            Normal,
+            review.variables.iter().map(variable_item).collect(),
+        ),
+        (
             "settings",
             "Changes to how tasks run",
             Normal,
@@ -136,8 +152,12 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
 pub(crate) fn title_counts(review: &Review) -> Vec<String> {
     let (unevaluated, partial): (Vec<_>, Vec<_>) =
         review.unevaluated_files().partition(|file| file.status == FileStatus::NotEvaluated);
+    let variables: IndexSet<&String> =
+        review.variables.iter().map(|variable| &variable.name).collect();
     let counts = [
         (review.new_problems.len(), "new mistake", ""),
+        (review.removed_commands.len(), "command", " no longer run"),
+        (variables.len(), "variable", " changed"),
         (review.settings.len(), "setting", " changed"),
         (unevaluated.len(), "file", " not evaluated"),
         (partial.len(), "file", " partly evaluated"),
@@ -197,18 +217,54 @@ fn old_problem_items(problems: &[Problem]) -> Vec<Item> {
     items
 }
 
-fn setting_item(setting: &SettingChange) -> Item {
-    let value = |value: &Option<String>| value.clone().map_or(Span::Fixed("(not set)"), Span::Code);
-    let hosts: Vec<&str> = setting.hosts.iter().map(String::as_str).collect();
-    let mut item = Item::of([
-        Span::Code(setting.name.clone()),
+fn hosts_span(hosts: &[String]) -> Span {
+    Span::Message(format_hosts_abbreviated(&hosts.iter().map(String::as_str).collect::<Vec<_>>()))
+}
+
+fn transition_item(name: &str, values: [&Option<String>; 2], hosts: &[String]) -> Item {
+    let [before, after] =
+        values.map(|value| value.clone().map_or(Span::Fixed("(not set)"), Span::Code));
+    Item::of([
+        Span::Code(name.to_owned()),
         Span::Fixed(" from "),
-        value(&setting.before),
+        before,
         Span::Fixed(" to "),
-        value(&setting.after),
+        after,
         Span::Fixed(" on "),
-        Span::Message(format_hosts_abbreviated(&hosts)),
+        hosts_span(hosts),
+    ])
+}
+
+fn removed_command_item(command: &RemovedCommand) -> Item {
+    let mut lines = command.description.lines().map(str::to_owned);
+    let item = Item::of([
+        Span::Code(lines.next().unwrap_or_default()),
+        Span::Fixed(" on "),
+        hosts_span(&command.hosts),
     ]);
+    Item { details: lines.collect(), ..item }
+}
+
+fn variable_item(VariableChange { name, before, after, hosts }: &VariableChange) -> Item {
+    if ![before, after].into_iter().flatten().any(|text| text.contains('\n')) {
+        return transition_item(name, [before, after], hosts);
+    }
+    let [old, new] = [before, after].map(|text| {
+        text.iter().flat_map(|text| [text.trim_end_matches('\n'), "\n"]).collect::<String>()
+    });
+    let diff = unified_with_context(&old, &new, 1);
+    let mut lines =
+        diff.lines().skip(1).map(|line| if line.starts_with('@') { " …" } else { line });
+    let mut details: Vec<String> =
+        lines.by_ref().take(MAX_VARIABLE_LINES).map(str::to_owned).collect();
+    let omitted = lines.count();
+    details.extend((omitted > 0).then(|| format!("and {}", pluralize(omitted, "more line"))));
+    Item { details, ..Item::of([Span::Code(name.clone()), Span::Fixed(" on "), hosts_span(hosts)]) }
+}
+
+fn setting_item(setting: &SettingChange) -> Item {
+    let mut item =
+        transition_item(&setting.name, [&setting.before, &setting.after], &setting.hosts);
     item.spans.extend((!setting.subjects.is_empty()).then_some(Span::Fixed(": ")));
     item.push_names(&setting.subjects, MAX_NAMES, Span::Message);
     item

@@ -48,7 +48,10 @@ impl Run {
             let occurrence = PlayOccurrence { number: index + 1, ..occurrence };
             let dir = occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
             if current_dir.replace(dir.clone()).as_ref() != Some(&dir) {
-                self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
+                self.fleet.enter_playbook_dir(
+                    offline::variables_directory(&dir),
+                    self.templates.vault(),
+                )?;
                 self.warn_about_unknown_kinds();
                 self.fleet
                     .playbook_vars_warnings()

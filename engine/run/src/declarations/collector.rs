@@ -6,16 +6,29 @@ use language::confinement::Identity;
 use language::locks::lock;
 use protocol::model::text::Text;
 use protocol::value::Value;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::{self, BufWriter, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 /// The content of a file as it is compared, and the text to show instead if it cannot be shown.
 pub(crate) type FileContent = (Value, Option<Arc<Text>>);
 
+/// The variables whose definitions differ between the revisions.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct ChangedVariables {
+    /// Their names.
+    pub names: BTreeSet<String>,
+    /// Those that a file of the project reads.
+    pub with_readers: BTreeSet<String>,
+    /// The `names`, and the variables that are derived from them.
+    pub dependents: BTreeSet<String>,
+}
+
 /// Writes out what the tasks of an offline run declare.
 pub struct Collector {
+    pub(crate) changed_variables: ChangedVariables,
     snapshot: Option<Snapshot>,
     state: Mutex<State>,
     preflight: Option<Mutex<Preflight>>,
@@ -38,6 +51,10 @@ struct State {
     query_counts: HashMap<(String, String), usize>,
     /// The unreadable sources of variables that have been declared, as host and digest.
     unreadable: BTreeSet<(String, String)>,
+    /// The hosts that have reached a task of the current play.
+    started_hosts: HashSet<String>,
+    /// The location of the task whose changes a variable reports, by host and variable.
+    registering_tasks: HashMap<(String, String), Option<String>>,
 }
 
 impl std::fmt::Debug for Collector {
@@ -58,13 +75,22 @@ impl Collector {
             recurring_handlers: HashSet::new(),
             query_counts: HashMap::new(),
             unreadable: BTreeSet::new(),
+            started_hosts: HashSet::new(),
+            registering_tasks: HashMap::new(),
         };
         Collector {
             snapshot,
             state: Mutex::new(state),
             preflight: None,
+            changed_variables: ChangedVariables::default(),
             file_cache: Mutex::default(),
         }
+    }
+
+    /// Also records how these variables are defined, and which tasks read them.
+    #[must_use]
+    pub fn watching(self, changed_variables: ChangedVariables) -> Collector {
+        Collector { changed_variables, ..self }
     }
 
     /// Creates a collector that gathers a [`Preflight`] instead of declarations.
@@ -106,11 +132,48 @@ impl Collector {
         let state = &mut *lock(&self.state);
         state.index.plays.push((name.to_owned(), hosts.to_vec()));
         state.recurring_handlers.clear();
+        state.started_hosts.clear();
     }
 
     /// Records a host's connection variables, unless an earlier play has.
     pub(crate) fn set_host_settings(&self, host: &str, settings: Settings) {
         lock(&self.state).index.host_settings.entry(host.to_owned()).or_insert(settings);
+    }
+
+    /// Returns true the first time that it is called for a host in the current play.
+    pub(crate) fn is_first_task(&self, host: &str) -> bool {
+        lock(&self.state).started_hosts.insert(host.to_owned())
+    }
+
+    /// Records the definitions of changed variables, unless an earlier play of the playbook has them.
+    pub(crate) fn add_definitions(&self, host: &str, playbook: &Path, definitions: Settings) {
+        let index = &mut lock(&self.state).index;
+        let digests = index
+            .variables
+            .entry(host.to_owned())
+            .or_default()
+            .entry(playbook.display().to_string())
+            .or_default();
+        for (name, definition) in definitions {
+            digests.entry(name.clone()).or_insert_with(|| definition.digest.clone());
+            index
+                .definitions
+                .entry(name)
+                .or_default()
+                .entry(definition.digest)
+                .or_insert(definition.shown);
+        }
+    }
+
+    /// Records the task that has registered a variable. Pass `None` if `changed_when` decides its result.
+    pub(crate) fn set_registering_task(&self, host: &str, name: &str, location: Option<&String>) {
+        lock(&self.state)
+            .registering_tasks
+            .insert((host.to_owned(), name.to_owned()), location.cloned());
+    }
+
+    pub(crate) fn registering_task(&self, host: &str, name: &str) -> Option<String> {
+        lock(&self.state).registering_tasks.get(&(host.to_owned(), name.to_owned()))?.clone()
     }
 
     /// Records that every apply may trigger these handlers on a host.
@@ -148,6 +211,7 @@ impl Collector {
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
         let number = *state.lines.entry(line_key).or_insert(next);
         if number == next && state.write_result.is_ok() {
+            state.index.text_hashes.insert(declaration.origin.text_hash);
             state.index.sources.extend(declaration.origin.source.clone());
             state.write_result = spool::write_declaration(&mut state.out, &declaration, digest);
         }

@@ -4,13 +4,15 @@ mod effects;
 mod host;
 mod resource;
 mod settings;
+mod variables;
 
 use super::spool::Reader;
 use super::{Category, Declaration, Origin};
 pub use effects::{Effect, Effects};
 use indexmap::{IndexMap, IndexSet};
+use language::unstable::offline::UnevaluatedTask;
 use plan::event::{Changed, Status};
-use plan::review::SettingChange;
+use plan::review::{RemovedCommand, SettingChange, VariableChange};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
 use protocol::change::Action;
 use protocol::model::resource::ResourceId;
@@ -28,6 +30,10 @@ pub struct Comparison {
     pub plan: Plan,
     /// The changes to how tasks run.
     pub settings: Vec<SettingChange>,
+    /// The changes to the definitions of variables.
+    pub variables: Vec<VariableChange>,
+    /// The commands that only the base revision runs.
+    pub removed_commands: Vec<RemovedCommand>,
     /// Where the differences come from.
     pub effects: Effects,
     /// The templates and files that the tasks of either revision copy.
@@ -82,6 +88,7 @@ pub fn compare(
     }
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
     let mut warnings = IndexSet::new();
+    let mut removed_commands: IndexMap<String, IndexSet<String>> = IndexMap::new();
     let mut settings = settings::SettingChanges::default();
     for host in &hosts {
         let host::HostComparison { mut differences, mut removed, untriggered_handlers } =
@@ -89,8 +96,15 @@ pub fn compare(
         removed.retain(|old| !is_broken(&old.origin.playbook));
         remove_repeats(&mut differences);
         let changed = differences.iter().chain(&untriggered_handlers);
-        let changed = changed.map(|difference| Effect::of(&difference.declaration));
-        let undeclared = removed.iter().map(|old| Effect { failure: None, ..Effect::of(old) });
+        let indexes = [&base.index, &head.index];
+        let changed = changed
+            .filter(|difference| !difference.is_triggered)
+            .map(|difference| Effect::of_difference(difference, indexes));
+        let undeclared = removed.iter().map(|old| Effect {
+            failure: None,
+            is_added_or_removed: true,
+            ..Effect::of(old, indexes)
+        });
         for effect in changed.chain(undeclared) {
             comparison.effects.entry(effect).or_default().insert(host.clone());
         }
@@ -111,6 +125,9 @@ pub fn compare(
             }
             add_difference(&mut tasks, host, difference);
         }
+        for command in removed.extract_if(.., |old| old.action == Action::Run) {
+            removed_commands.entry(command.resource.to_string()).or_default().insert(host.clone());
+        }
         let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
         if !resources.is_empty() {
             let ids = removed.iter().map(|old| old.resource.clone()).collect();
@@ -128,12 +145,33 @@ pub fn compare(
     comparison.plan.plays = plays;
     comparison.plan.warnings = warnings.into_iter().collect();
     comparison.settings = settings.finish();
+    comparison.variables = variables::compare(&hosts, &base.index, &head.index);
+    comparison.removed_commands.extend(
+        removed_commands.into_iter().map(|(description, hosts)| RemovedCommand {
+            description,
+            hosts: Vec::from_iter(hosts),
+        }),
+    );
     comparison.sources = &base.index.sources | &head.index.sources;
     Ok(comparison)
 }
 
-/// Removes the differences that an earlier playbook makes on the same host, with the same task.
+/// Removes the differences that an earlier playbook makes on the same host, with the same task, and
+/// the further calls of a missing role whose inputs change alike.
 fn remove_repeats(differences: &mut Vec<Difference>) {
+    let mut roles = HashSet::new();
+    differences.retain(|Difference { change, certainty, .. }| {
+        let fields = change.fields.iter().map(|field| {
+            (
+                field.name.clone(),
+                field.before.to_string(),
+                field.after.to_string(),
+                field.diff.clone(),
+            )
+        });
+        change.kind != plan::review::MISSING_ROLE_KIND
+            || roles.insert((change.name.clone(), certainty.clone(), fields.collect::<Vec<_>>()))
+    });
     let mut first_playbooks = HashMap::new();
     differences.retain(|Difference { declaration, certainty, .. }| {
         let (origin, digest) = (&declaration.origin, declaration.identity().digest().to_owned());
@@ -158,7 +196,7 @@ fn add_difference(
         (position, PlannedTask { handler: origin.handler.is_some(), ..task })
     });
     let row = task.hosts.entry(host.to_owned()).or_insert(row);
-    if !row.failed && declaration.category != Category::Failure {
+    if !row.failed && (declaration.category != Category::Failure || !change.fields.is_empty()) {
         row.changes.push(change);
     }
 }
@@ -235,20 +273,36 @@ impl Comparison {
         }
     }
 
-    /// Reports a changed task that was skipped on a guess, and may therefore run on these hosts.
-    pub fn add_unevaluated_task(
-        &mut self,
-        name: &str,
-        location: &str,
-        hosts: &BTreeSet<String>,
-        reason: &str,
-    ) {
-        let row = empty_row(&Certainty::Unknown(reason.to_owned()));
+    /// Reports a changed task that was skipped on a guess, and may therefore run on its hosts.
+    /// `old` is the same task in the base revision.
+    pub fn add_unevaluated_task(&mut self, new: &UnevaluatedTask, old: Option<&UnevaluatedTask>) {
+        let UnevaluatedTask { name, place: location, hosts, cause, .. } = new;
+        let mut row = empty_row(&Certainty::Unknown(format!("may run, depending on {cause}")));
+        let fields = resource::written_fields(old.map(|old| &old.text), &new.text);
+        let has_unknown_values = fields.is_empty();
+        if !fields.is_empty() {
+            let action = if old.is_some() { Action::Update } else { Action::Run };
+            row.changes.push(PlannedChange {
+                action,
+                kind: new.module.clone(),
+                name: String::new(),
+                fields,
+                needed: false,
+                brought_by: None,
+            });
+        }
         let mut task = empty_task(name, "task", location);
         task.hosts = hosts.iter().map(|host| (host.clone(), row.clone())).collect();
         let origin = Origin { place: location.to_owned(), ..Origin::default() };
         let failure = Some(format!("the task `{name}` was skipped on a guess"));
-        let effect = Effect { description: format!("task {name}"), failure, ..Effect::at(&origin) };
+        let effect = Effect {
+            description: format!("task {name}"),
+            failure,
+            has_unknown_values,
+            is_task_changed: true,
+            is_hidden: new.text.is_empty(),
+            ..Effect::at(&origin)
+        };
         self.effects.insert(effect, hosts.clone());
         self.uncertain_hosts.extend(hosts.iter().cloned());
         if let Some(play) = self.plan.plays.last_mut() {
@@ -259,7 +313,7 @@ impl Comparison {
     /// Returns true if the revisions differ, or may differ, in anything that they declare.
     pub fn has_differences(&self) -> bool {
         self.plan.totals().has_work()
-            || !self.plan.left.is_empty()
+            || !self.plan.left.is_empty() || !self.removed_commands.is_empty()
             // These two alter nothing in a full apply of this revision.
             || self.settings.iter().any(|setting| !matches!(&*setting.name, "tags" | "notify"))
             || !self.untriggered_handlers.is_empty()

@@ -6,7 +6,7 @@
 use super::{Category, Declaration, Settings};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};
@@ -26,6 +26,12 @@ pub(super) struct Index {
     pub(super) host_settings: HashMap<String, Settings>,
     /// The templates and files that tasks copy.
     pub(super) sources: BTreeSet<String>,
+    /// The `text_hash` of every declaration.
+    pub(super) text_hashes: BTreeSet<u64>,
+    /// The digests of the changed variables' definitions, by host, playbook and name.
+    pub(super) variables: HashMap<String, BTreeMap<String, BTreeMap<String, String>>>,
+    /// The text of those definitions, by name and digest.
+    pub(super) definitions: HashMap<String, HashMap<String, String>>,
 }
 
 /// The start of a line, which suffices to detect a difference.

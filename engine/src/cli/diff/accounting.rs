@@ -1,5 +1,6 @@
 //! Decides for each changed file whether it has effects, has none, or was not evaluated.
 
+use super::attribution::ScopeEffects;
 use super::scope::ComparedScope;
 use super::survey::{FileNote, Survey};
 use super::workspace::{BASE, HEAD, Workspace};
@@ -7,8 +8,8 @@ use indexmap::IndexSet;
 use language::unstable::offline::{Cause, CauseKind, FileUse};
 use plan::review::{ChangedFile, FileStatus};
 use run::declarations::Effect;
-use std::collections::{BTreeSet, HashMap, HashSet};
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
 
 /// What has become of the changed files.
 #[derive(Default)]
@@ -16,99 +17,10 @@ pub(super) struct Accounts {
     pub(super) files: Vec<ChangedFile>,
     /// What kept them from being evaluated.
     pub(super) causes: BTreeSet<Cause>,
+    /// The changed variables whose effects the report may not show.
+    pub(super) variables: HashSet<String>,
     /// True if a file that was not evaluated may affect the playbooks that were asked for.
     pub(super) may_differ: bool,
-}
-
-/// The effects of a scope, by the repository's files.
-struct ScopeEffects<'a> {
-    compared: &'a ComparedScope<'a>,
-    /// The indexes of the effects of each tasks file, and of each file that tasks copy.
-    by_file: HashMap<PathBuf, Vec<usize>>,
-    /// The indexes of the effects of each playbook. Those of no playbook have an empty path.
-    by_playbook: HashMap<PathBuf, Vec<usize>>,
-    sources: HashSet<PathBuf>,
-    /// The effects whose tasks file or copied file has changed.
-    explained: HashSet<usize>,
-}
-
-impl<'a> ScopeEffects<'a> {
-    fn new(
-        workspace: &Workspace<'_>,
-        survey: &Survey,
-        compared: &'a ComparedScope<'a>,
-    ) -> ScopeEffects<'a> {
-        let mut paths = HashMap::from([("", PathBuf::new())]);
-        let mut resolve = |path: &'a str| {
-            let resolve = || workspace.repository_path(&compared.scope.directory, Path::new(path));
-            paths.entry(path).or_insert_with(resolve).clone()
-        };
-        let sources = compared.comparison.sources.iter().map(|path| resolve(path)).collect();
-        let (by_file, by_playbook, explained) = Default::default();
-        let mut effects = ScopeEffects { compared, by_file, by_playbook, sources, explained };
-        for (index, effect) in compared.comparison.effects.keys().enumerate() {
-            effects.by_playbook.entry(resolve(&effect.playbook)).or_default().push(index);
-            for path in effect.source.iter().chain([&effect.file]).map(|path| resolve(path)) {
-                effects.explained.extend(
-                    survey.files.get(&path).filter(|note| !note.has_same_data).map(|_| index),
-                );
-                effects.by_file.entry(path).or_default().push(index);
-            }
-        }
-        effects
-    }
-
-    /// Returns the effects that a file has, or may contribute to. Unless the file `is_evaluated`, only
-    /// those count that name it or its variables.
-    fn of(&self, path: &Path, note: &FileNote, is_evaluated: bool) -> Vec<&'a Effect> {
-        let effects = &self.compared.comparison.effects;
-        let listed = |map: &HashMap<PathBuf, Vec<usize>>, path: &Path| {
-            map.get(path).cloned().unwrap_or_default()
-        };
-        let is_source = self.sources.contains(path);
-        if note.has_same_data && !is_source {
-            return Vec::new();
-        }
-        let mut found = BTreeSet::from_iter(listed(&self.by_file, path));
-        if found.is_empty() && !is_source {
-            let mut candidates: BTreeSet<usize> =
-                if note.is_inventory || path.ends_with("ansible.cfg") {
-                    (0..effects.len()).collect()
-                } else {
-                    note.playbooks.iter().flat_map(|path| listed(&self.by_playbook, path)).collect()
-                };
-            found.extend(
-                note.readers
-                    .iter()
-                    .flat_map(|path| listed(&self.by_file, path))
-                    .filter(|index| candidates.contains(index)),
-            );
-            if let Some(owner) = &note.owner {
-                let groups =
-                    self.compared.summaries.iter().filter_map(|summary| summary.groups.get(owner));
-                let hosts: HashSet<&String> = groups.flatten().chain([owner]).collect();
-                let is_own = |index: &usize| {
-                    owner == "all" || effects[*index].iter().any(|host| hosts.contains(host))
-                };
-                if found.iter().any(is_own) || !note.affects_other_hosts {
-                    found.retain(is_own);
-                }
-                found.extend(
-                    listed(&self.by_playbook, Path::new(""))
-                        .into_iter()
-                        .filter(|index| is_evaluated && is_own(index)),
-                );
-                candidates.retain(|index| note.affects_other_hosts || is_own(index));
-            }
-            if found.is_empty() && is_evaluated {
-                found.extend(candidates.iter().filter(|index| !self.explained.contains(index)));
-                if found.is_empty() {
-                    found = candidates;
-                }
-            }
-        }
-        found.into_iter().filter_map(|index| Some(effects.get_index(index)?.0)).collect()
-    }
 }
 
 pub(super) fn account(
@@ -126,7 +38,7 @@ pub(super) fn account(
     let selects_playbooks = survey.is_discovered && workspace.request.playbooks.is_empty();
     let summaries = || compared.iter().flat_map(|scope| &scope.summaries);
     let causes = summaries().flat_map(|summary| summary.findings.causes.values());
-    let missing_roles: Vec<Cause> =
+    let missing_roles: BTreeSet<Cause> =
         causes.filter(|cause| cause.kind == CauseKind::Role).cloned().collect();
     let is_empty_group = |name: &str| {
         name != "all"
@@ -152,15 +64,22 @@ pub(super) fn account(
                 matches!(old, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Mistake);
             let usage = if is_repaired { new.or(old) } else { new.max(old) };
             let is_used_here = matches!(usage, Some(FileUse::Used));
+            let is_loaded = matches!(usage, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Role)
+                && !note.has_only_variables
+                && !note.is_named_by_variable;
             is_used |= is_used_here;
             if let Some(FileUse::Partial(found)) = usage {
                 cause = Some(found);
             }
-            if is_config || new.or(old).is_some() {
+            if is_config
+                || new.max(old).is_some_and(|usage| {
+                    *usage != FileUse::Loaded || note.is_inventory || !note.has_only_variables
+                })
+            {
                 effects.extend(scope.of(
                     path,
                     note,
-                    is_used_here || is_config || note.is_inventory,
+                    is_used_here || is_loaded || is_config || note.is_inventory,
                 ));
             }
         }
@@ -172,6 +91,27 @@ pub(super) fn account(
             None
         } else if let Some(file) = opaque_files.get(path.as_path()) {
             Some(file.reason.to_owned())
+        } else if let Some(cause) = cause.filter(|cause| cause.kind == CauseKind::Role) {
+            // Every missing role of a play can read all its variables, so `cause` is an arbitrary one.
+            let is_related = |role: &&Cause| {
+                note.variables
+                    .values()
+                    .flat_map(|variable| &variable.dependents)
+                    .any(|name| role.is_role_of(name))
+                    || effects.iter().any(|effect| effect.missing_role.as_ref() == Some(&role.name))
+                    || *role == cause && note.is_named_by_variable
+            };
+            let related: Vec<&Cause> = missing_roles.iter().filter(is_related).collect();
+            accounts.causes.extend(
+                missing_roles
+                    .iter()
+                    .filter(|role| related.is_empty() || related.contains(role))
+                    .cloned(),
+            );
+            Some(match related[..] {
+                [role] => format!("{role} may use it"),
+                _ => "roles that are not installed may use it".to_owned(),
+            })
         } else if let Some(cause) = cause {
             accounts.causes.insert(cause.clone());
             Some(describe_cause(cause))
@@ -214,17 +154,25 @@ pub(super) fn account(
             });
             accounts.may_differ |= reason.is_some() && selects_playbooks;
         }
+        accounts.variables.extend(unexplained_variables(
+            note,
+            &effects,
+            reason.is_some(),
+            &missing_roles,
+        ));
         effects.retain(|effect| effect.failure.is_none());
         let status = if !effects.is_empty() {
             FileStatus::HasEffects
         } else if reason.is_some() {
             FileStatus::NotEvaluated
         } else {
+            let is_shared = scopes.iter().any(|scope| scope.may_contribute(path, note));
             let unused = (!is_used).then_some("not part of any playbook");
             reason = note
                 .has_same_data
                 .then_some("only comments or formatting differ")
                 .or(unused)
+                .or(is_shared.then_some("none besides those of the other files"))
                 .map(str::to_owned);
             FileStatus::NoEffects
         };
@@ -238,6 +186,37 @@ pub(super) fn account(
         });
     }
     accounts
+}
+
+/// Returns the changed variables of a file that its `effects` may not show in full.
+fn unexplained_variables(
+    note: &FileNote,
+    effects: &[&Effect],
+    is_incomplete: bool,
+    missing_roles: &BTreeSet<Cause>,
+) -> Vec<String> {
+    let mut names = Vec::new();
+    for (name, variable) in &note.variables {
+        let reads = |effect: &&Effect| {
+            effect.inputs.iter().any(|input| variable.dependents.contains(input))
+        };
+        let mut own: Vec<&Effect> = effects.iter().copied().filter(reads).collect();
+        if own.is_empty() && variable.has_readers {
+            // Tasks may read it through a parameter.
+            own.extend(effects.iter().filter(|effect| effect.inputs.is_empty()));
+        }
+        let is_unknown = own.iter().any(|effect| {
+            effect.has_unknown_values && effect.missing_role.is_none() || effect.failure.is_some()
+        });
+        let is_shared =
+            variable.has_readers && missing_roles.iter().any(|role| role.is_role_of(name));
+        if (is_unknown || is_incomplete && (own.is_empty() || is_shared))
+            && !own.iter().any(|effect| effect.is_hidden)
+        {
+            names.push(name.clone());
+        }
+    }
+    names
 }
 
 fn describe_cause(cause: &Cause) -> String {

@@ -101,10 +101,11 @@ impl Revisions {
         request.group_names =
             trees[BASE].group_names.union(&trees[HEAD].group_names).cloned().collect();
         request.checkout = (self.root().to_owned(), project.clone());
-        let workspace =
+        let mut workspace =
             Workspace { checkout: self.root(), project: &project, trees, request, environment };
 
         let survey = workspace.survey(self.survey_request(&workspace)).map_err(system_error)?;
+        workspace.request.changed_variables = survey.changed_variables();
         let scopes = survey
             .scopes
             .iter()

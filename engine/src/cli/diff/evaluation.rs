@@ -75,11 +75,16 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
         stand_ins.recorded.push((name.to_owned(), source.to_owned(), groups.to_vec()));
     }
     stand_ins.install();
+    if request.assumes_variables {
+        offline::assume_project_variables();
+    }
+    let changed_variables = std::mem::take(&mut request.changed_variables);
     let targets = std::mem::take(&mut request.targets);
     let (hosts, playbook, connection) = request.into_options();
     let session = Session::open(&hosts, &playbook, &connection, false)?;
     let mut summary = summarize(&session);
-    let collector = Arc::new(Collector::new(Box::new(declarations), snapshot));
+    let collector =
+        Arc::new(Collector::new(Box::new(declarations), snapshot).watching(changed_variables));
     let observer =
         Arc::new(RunObserver { prints_warnings: targets.is_empty(), ..RunObserver::default() });
     let runtime = runtime()?;

@@ -43,6 +43,7 @@ impl Outcome {
         let (mut project, mut causes) = (ProjectSummary::default(), accounts.causes);
         let (mut new_problems, mut old_problems, mut comparisons) =
             (IndexSet::new(), IndexSet::new(), Vec::new());
+        let mut variables: IndexMap<_, Vec<String>> = IndexMap::new();
         for mut scope in scopes {
             let [_, summary] = scope.summaries;
             let relative = |path: &Path| path.strip_prefix(checkout).unwrap_or(path).to_owned();
@@ -58,8 +59,23 @@ impl Outcome {
             old_problems.extend(scope.old_problems);
             causes.extend(scope.causes);
             review.settings.append(&mut scope.comparison.settings);
+            review.removed_commands.append(&mut scope.comparison.removed_commands);
+            for change in scope
+                .comparison
+                .variables
+                .drain(..)
+                .filter(|change| accounts.variables.contains(&change.name))
+            {
+                variables
+                    .entry((change.name, change.before, change.after))
+                    .or_default()
+                    .extend(change.hosts);
+            }
             comparisons.push(scope.comparison);
         }
+        review.variables.extend(variables.into_iter().map(|((name, before, after), hosts)| {
+            review::VariableChange { name, before, after, hosts }
+        }));
         review.new_problems = new_problems.difference(&old_problems).cloned().collect();
         review.old_problems = Vec::from_iter(old_problems);
         let mut inputs: IndexMap<String, IndexSet<String>> = IndexMap::new();

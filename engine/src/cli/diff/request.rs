@@ -8,6 +8,7 @@ use indexmap::IndexMap;
 use language::unstable::offline::{self, Findings};
 use language::vault::VaultPassword;
 use protocol::protection::Protection;
+use run::declarations::ChangedVariables;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -39,6 +40,9 @@ pub(in crate::cli) struct EvaluationRequest {
     /// The roots of the real work tree and of its copy.
     pub(super) checkout: (PathBuf, PathBuf),
     pub(super) discovery: Discovery,
+    pub(super) changed_variables: ChangedVariables,
+    /// True if the playbooks get the variable files of the project directory.
+    pub(super) assumes_variables: bool,
     /// If not empty, each playbook is evaluated in a run of its own.
     pub(super) targets: Vec<Target>,
     /// If set, the process surveys both revisions instead of evaluating one.
@@ -76,6 +80,8 @@ impl EvaluationRequest {
             bundled_collections: offline::bundled_collection_paths(),
             checkout: Default::default(),
             discovery: Discovery::Never,
+            changed_variables: ChangedVariables::default(),
+            assumes_variables: false,
             targets: Vec::new(),
             survey: None,
         }

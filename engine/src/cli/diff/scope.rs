@@ -5,7 +5,7 @@ use super::request::ProjectSummary;
 use super::survey::{Scope, Survey};
 use super::workspace::{BASE, HEAD, Output, Workspace};
 use indexmap::IndexMap;
-use language::unstable::offline::{Cause, CauseKind, FileUse};
+use language::unstable::offline::{Cause, CauseKind, FileUse, UnevaluatedTask};
 use plan::review::{Problem, SettingChange};
 use run::declarations::{Comparison, compare};
 use std::collections::{BTreeSet, HashSet};
@@ -50,8 +50,10 @@ impl<'a> ComparedScope<'a> {
         failures.extend(
             new.stopped.iter().map(|path| (resolve(path), "stops at a mistake".to_owned())),
         );
-        let (new_mistakes, old_mistakes) =
+        let lost = new.findings.lost_since(&old.findings);
+        let (mut new_mistakes, old_mistakes) =
             mistakes::partition(&old.findings.mistakes, &new.findings.mistakes);
+        new_mistakes.extend(&lost);
 
         let is_unloaded = |file: &&PathBuf| matches!(new.findings.files.get(*file), Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Mistake);
         let broken_files =
@@ -85,8 +87,14 @@ impl<'a> ComparedScope<'a> {
             if task.hosts.is_empty() {
                 continue;
             }
-            let reason = format!("may run, depending on {}", task.cause);
-            comparison.add_unevaluated_task(&task.name, &task.place, &task.hosts, &reason);
+            let predecessors = old.findings.unevaluated.iter().filter(|old| {
+                (&old.name, &old.module) == (&task.name, &task.module)
+                    && !old.hosts.is_disjoint(&task.hosts)
+            });
+            let shared_parts = |old: &&UnevaluatedTask| {
+                old.text.iter().filter(|(name, text)| task.text.get(*name) == Some(*text)).count()
+            };
+            comparison.add_unevaluated_task(&task, predecessors.max_by_key(shared_parts));
             causes.insert(task.cause);
         }
         if is_opened && (!is_base_opened || old.is_unusable() && !new.is_unusable()) {
@@ -94,6 +102,9 @@ impl<'a> ComparedScope<'a> {
             comparison.add_unknown("base revision", base_name, reason);
         }
         add_protection_changes(&mut comparison, &old, &new);
+        comparison.plan.warnings.extend(new.findings.assumed_directories.iter().map(|path| {
+format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link in the repository leads there", resolve(path).display())
+}));
         let [new_problems, old_problems] = [new_mistakes, old_mistakes].map(|found| {
             found
                 .into_iter()
@@ -136,6 +147,12 @@ impl<'a> ComparedScope<'a> {
         }
         comparison.plan.left.iter_mut().map(|left| &mut left.host).for_each(qualify);
         comparison.settings.iter_mut().flat_map(|setting| &mut setting.hosts).for_each(qualify);
+        comparison.variables.iter_mut().flat_map(|variable| &mut variable.hosts).for_each(qualify);
+        comparison
+            .removed_commands
+            .iter_mut()
+            .flat_map(|command| &mut command.hosts)
+            .for_each(qualify);
         summary.groups.values_mut().flatten().for_each(qualify);
         summary.protections =
             summary.protections.drain(..).map(|(host, rules)| (qualified(host), rules)).collect();
@@ -207,7 +224,11 @@ fn add_protection_changes(comparison: &mut Comparison, old: &ProjectSummary, new
     }
     for ([before, after], hosts) in changes {
         let name = run::rules::PROTECT.to_owned();
-        let effect = run::declarations::Effect { description: name.clone(), ..Default::default() };
+        let effect = run::declarations::Effect {
+            description: name.clone(),
+            inputs: vec![name.clone()],
+            ..Default::default()
+        };
         comparison.effects.entry(effect).or_default().extend(hosts.iter().cloned());
         comparison.settings.push(SettingChange {
             name,

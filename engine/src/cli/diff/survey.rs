@@ -2,6 +2,7 @@
 //! inventories they run. It parses both revisions, so it runs in the sandbox.
 
 mod index;
+mod inline_variables;
 mod inventories;
 mod layout;
 mod projects;
@@ -15,6 +16,7 @@ use inventories::Sources;
 use inventory::{Inventory, ReadOptions};
 use layout::Owner;
 use reach::{Playbooks, Reach, Tracer};
+use run::declarations::ChangedVariables;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -66,8 +68,29 @@ pub(super) struct Survey {
     pub(super) files: BTreeMap<PathBuf, FileNote>,
 }
 
-/// Playbooks to evaluate with one inventory.
+impl Survey {
+    pub(super) fn changed_variables(&self) -> ChangedVariables {
+        let mut all = ChangedVariables::default();
+        for (name, variable) in self.files.values().flat_map(|note| &note.variables) {
+            all.names.insert(name.clone());
+            all.with_readers.extend(variable.has_readers.then(|| name.clone()));
+            all.dependents.extend(variable.dependents.iter().cloned());
+        }
+        all
+    }
+}
+
+/// How the project uses a changed variable.
 #[derive(Serialize, Deserialize)]
+pub(super) struct VariableNote {
+    /// The variable, and those that are derived from it.
+    pub(super) dependents: BTreeSet<String>,
+    /// True if a task, a template or another variable names it.
+    pub(super) has_readers: bool,
+}
+
+/// Playbooks to evaluate with one inventory.
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Scope {
     /// The project directory, to which the other paths are relative.
     pub(super) directory: PathBuf,
@@ -76,6 +99,10 @@ pub(super) struct Scope {
     /// `None` for the playbooks on the command line.
     pub(super) targets: Option<Vec<Target>>,
     pub(super) playbook_count: usize,
+    /// The hosts whose groups or inline variables differ, if those are known.
+    pub(super) changed_hosts: Option<BTreeSet<String>>,
+    /// True if the directory has `group_vars` or `host_vars`, but no playbook or inventory to use them.
+    pub(super) has_detached_variables: bool,
 }
 
 /// A playbook that is evaluated independently of others.
@@ -91,6 +118,10 @@ pub(super) struct Target {
 pub(super) struct FileNote {
     /// The playbooks that may use it, or that it imports.
     pub(super) playbooks: BTreeSet<PathBuf>,
+    /// True if it holds nothing but variables, and they can be read.
+    pub(super) has_only_variables: bool,
+    /// Its changed variables.
+    pub(super) variables: BTreeMap<String, VariableNote>,
     /// The files that mention its changed variables.
     pub(super) readers: BTreeSet<PathBuf>,
     /// The group or host whose variables it holds.
@@ -186,12 +217,7 @@ impl SurveyRequest {
             self.discover(&tracer, &files, &inventory_files, &reaches)
         } else {
             let inventory = [Some(self.inventory.clone()), Some(self.inventory.clone())];
-            vec![Scope {
-                directory: self.directory.clone(),
-                inventory,
-                targets: None,
-                playbook_count: 0,
-            }]
+            vec![Scope { directory: self.directory.clone(), inventory, ..Scope::default() }]
         };
         let mut files: BTreeMap<PathBuf, FileNote> =
             self.changed.iter().cloned().zip(notes).collect();
@@ -306,11 +332,17 @@ impl SurveyRequest {
                 .map(|name| (*name).to_owned())
                 .collect();
             note.has_same_data = names.is_empty();
+            note.has_only_variables = true;
+            note.variables =
+                names.iter().map(|name| (name.clone(), tracer.describe_variable(name))).collect();
             if !names.is_empty() {
                 tracer.trace_variables(path, &names, &mut reach);
             }
         } else if !note.is_auxiliary || index.role_of(path).is_none() {
             reach = tracer.trace_file(path);
+            let names = inline_variables::changed(&roots).into_iter();
+            note.variables =
+                names.map(|name| (name.to_owned(), tracer.describe_variable(name))).collect();
         }
         let owned = reach.by_owner.iter().flat_map(|(_, playbooks)| playbooks);
         let playbooks =
@@ -375,15 +407,26 @@ impl SurveyRequest {
                     own.iter().filter_map(|file| file.strip_prefix(directory).ok()).collect();
                 inventories::group(&own, inventories::configured(&self.revisions[side], directory))
             });
+            let mut users = tracer.index.playbooks.keys().chain(inventory_files.iter().flatten());
+            let is_beside = |source: &String| {
+                Path::new(source).iter().count() < 2
+                    && !self.revisions[1].root.join(directory).join(source).is_dir()
+            };
+            let has_detached_variables = users.all(|path| layout::parent(path) != directory)
+                && !found.iter().flatten().flatten().any(is_beside)
+                && ["group_vars", "host_vars"]
+                    .iter()
+                    .any(|name| tracer.index.is_unlinked_directory(&directory.join(name)));
             for inventory in inventories::pair(found) {
                 let mut scope = Scope {
                     directory: directory.to_owned(),
                     inventory,
-                    targets: None,
                     playbook_count: playbooks.len(),
+                    has_detached_variables,
+                    ..Scope::default()
                 };
                 if self.playbooks.is_empty() {
-                    scope.targets = Some(self.select_targets(tracer, &scope, &playbooks, reaches));
+                    self.select_targets(tracer, &mut scope, &playbooks, reaches);
                 }
                 scopes.push(scope);
             }
@@ -394,10 +437,10 @@ impl SurveyRequest {
     fn select_targets<'a>(
         &self,
         tracer: &Tracer<'a>,
-        scope: &Scope,
+        scope: &mut Scope,
         playbooks: &Playbooks<'a>,
         reaches: &[Reach<'a>],
-    ) -> Vec<Target> {
+    ) {
         let (directory, sources) = (&scope.directory, self.inventory_paths(scope));
         let is_inventory_changed = self.changed.iter().any(|path| is_source(path, &sources));
         // A `constructed` inventory derives groups from variables.
@@ -408,7 +451,8 @@ impl SurveyRequest {
         };
         let inventories =
             read(1).and_then(|new| Some([if may_differ { read(0)? } else { new.clone() }, new]));
-        let mut targets = targets::select(tracer, playbooks, reaches, inventories.as_ref());
+        let (mut targets, changed_hosts) =
+            targets::select(tracer, playbooks, reaches, inventories.as_ref());
         if self.changed.contains(&directory.join("ansible.cfg"))
             || scope.inventory[0] != scope.inventory[1]
             || is_inventory_changed && inventories.is_none()
@@ -422,7 +466,8 @@ impl SurveyRequest {
             playbook: path.strip_prefix(directory).unwrap_or(path).to_owned(),
             hosts: hosts.map(Vec::from_iter),
         };
-        targets.into_iter().map(target).collect()
+        scope.targets = Some(targets.into_iter().map(target).collect());
+        scope.changed_hosts = inventories.map(|_| changed_hosts);
     }
 }
 

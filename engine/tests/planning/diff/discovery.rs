@@ -4,7 +4,9 @@ use super::{
     change_lines, commit, edit, git, items, playbook, repository, run_json, shop_repository,
     stable, stage, text,
 };
+use crate::support::launcher;
 use crate::support::project::Project;
+use std::process::Command;
 
 fn two_environments() -> Project {
     let project = repository(&[
@@ -148,4 +150,86 @@ fn other_hosts_are_evaluated_only_if_they_share_state() {
     commit(&project);
     edit(&project, "roles/db/tasks/main.yaml", "2", "3");
     assert!(project.run(0, "diff").contains("Diff: 3 hosts, 3 to change."));
+}
+
+#[test]
+fn ci_variables_choose_the_base() {
+    let project = repository(&[("site.yaml", &playbook(" [group: {name: shop, gid: 1}]"))]);
+    let revision = || {
+        git(&project, &["checkout", "--quiet", "--detach"]);
+        project.lines(".git/HEAD").concat()
+    };
+    let first = revision();
+    edit(&project, "site.yaml", "1", "2");
+    commit(&project);
+    let second = revision();
+    git(&project, &["update-ref", "refs/remotes/origin/release", "HEAD"]);
+    edit(&project, "site.yaml", "2", "3");
+    commit(&project);
+    let assert_diff = |environment: &[(&str, &str)], code, expected| {
+        let output = project.run_with(code, "diff", environment);
+        assert!(output.contains(expected), "{environment:?}\n{output}");
+    };
+    assert_diff(&[("GITHUB_BASE_REF", "")], 0, "gid 1 -> 3");
+    assert_diff(&[("GITHUB_BASE_REF", "release")], 0, "gid 2 -> 3");
+    assert_diff(&[("GITHUB_BASE_REF", "unfetched")], 1, "fetch it first");
+    assert_diff(&[("CI_MERGE_REQUEST_DIFF_BASE_SHA", &second)], 0, "gid 2 -> 3");
+    assert_diff(
+        &[
+            ("CI_MERGE_REQUEST_DIFF_BASE_SHA", &first),
+            ("CI_MERGE_REQUEST_TARGET_BRANCH_SHA", &second),
+        ],
+        0,
+        "gid 2 -> 3",
+    );
+    let third = revision();
+    git(&project, &["checkout", "--quiet", &second]);
+    git(&project, &["merge", "--quiet", "--no-ff", "--no-edit", &third]);
+    assert_diff(&[("GITHUB_BASE_REF", "unfetched"), ("GITHUB_SHA", &revision())], 0, "gid 2 -> 3");
+}
+
+#[test]
+fn a_new_group_affects_only_the_hosts_that_read_its_variables() {
+    let reader = |name: &str| {
+        playbook(&format!(
+            " [copy: {{dest: /{name}, content: \"{{{{ hostvars['web-1'].{name} }}}}\"}}]"
+        ))
+    };
+    let project = repository(&[
+        ("port.yaml", &reader("port")),
+        ("zone.yaml", &reader("zone")),
+        ("group_vars/all.yaml", "port: '80'\nzone: north\n"),
+        ("group_vars/tls.yaml", "port: '443'\n"),
+    ]);
+    edit(&project, "hosts.yaml", "    db:", "    tls: {hosts: {web-1: }}\n    db:");
+    let output = project.run(0, "diff");
+    assert!(output.contains("443") && output.contains("1 of 2 affected: port.yaml"), "{output}");
+}
+
+#[test]
+fn a_play_without_hosts_is_checked_without_evaluating_all_hosts() {
+    let file = "roles/shop/tasks/main.yaml";
+    let project = repository(&[
+        ("site.yaml", "- hosts: all\n- hosts: spare\n  roles: [shop]\n"),
+        (file, "- group: {name: shop, gid: 1}\n"),
+    ]);
+    edit(&project, file, "gid", "guid");
+    assert!(project.run(3, "diff").contains("Diff: 1 host, 1 new mistake"));
+}
+
+#[test]
+fn a_playbook_that_crashes_the_evaluation_blocks_no_other() {
+    let project = repository(&[
+        ("large.yaml", &playbook(" [copy: {dest: /a, content: \"{{ 'x' * 1 }}\"}]")),
+        ("small.yaml", &playbook(" [group: {name: shop, gid: 1}]")),
+    ]);
+    edit(&project, "large.yaml", "1", "200000");
+    edit(&project, "small.yaml", "1", "2");
+    // The kernel kills the evaluation when its declarations exceed the file size limit.
+    let home = project.path("");
+    let mut command = launcher::isolate(Command::new("sh"), &home, &home, &home);
+    command.args(["-c", "ulimit -c 0; ulimit -f 128; exec \"$0\" diff --fail-on unknown"]);
+    let output = launcher::run(command.arg(launcher::engine().get_program()), 6);
+    assert!(output.contains("`large.yaml` ends the evaluation"), "{output}");
+    assert!(output.contains("gid 1 -> 2") && !output.contains("no changes"), "{output}");
 }

@@ -223,6 +223,15 @@ impl<'a> Inputs<'a> {
         while let Some(&token) = tokens.get(index) {
             let is_member = index > 0 && matches!(tokens[index - 1], Token::Symbol("." | "|"));
             index += 1;
+            if token == Token::Word("hostvars")
+                && !is_member
+                && let Some((identity, length)) = self.resolve_on_any_host(&tokens[index..])
+            {
+                terms.extend(self.resolve(&tokens[index..index + 3], location));
+                terms.push(Term::Variable(identity));
+                index += length;
+                continue;
+            }
             let term = match token {
                 Token::Word(word) if is_member => {
                     self.keys.insert(word.to_owned());
@@ -245,6 +254,32 @@ impl<'a> Inputs<'a> {
             terms.push(term);
         }
         terms
+    }
+
+    /// Resolves the `[host].name` after `hostvars`, if `host` is not known. Returns a digest of that
+    /// variable on all hosts, and the number of tokens.
+    fn resolve_on_any_host(&mut self, after: &[Token<'_>]) -> Option<(Identity, usize)> {
+        let frame = self.frame;
+        let [Token::Symbol("["), Token::Word(host), Token::Symbol("]"), rest @ ..] = after else {
+            return None;
+        };
+        if frame.binding(host).is_some() || matches!(rest, [Token::Symbol("["), Token::Word(_), ..])
+        {
+            return None;
+        }
+        let (name, length) =
+            subscript(rest, frame).filter(|(name, _)| !SCOPE_VARIABLES.contains(&name.as_str()))?;
+        // Only a task's result has a digest that tells it from other unknown variables without its name.
+        if !matches!(frame.binding(&name), Some(Binding::Value(value)) if value.first_unknown().is_some())
+        {
+            return None;
+        }
+        let (mut builder, names) = (IdentityBuilder::default(), BTreeSet::from([name]));
+        let (_, used) = taint::run_isolated(|| add_hosts(&mut builder, &names, frame));
+        used.unknown.iter().for_each(|label| builder.add_identity(&Identity::of_label(label)));
+        // Without any key, a loop over `hostvars` would count as reading all variables.
+        self.keys.insert("inventory_hostname".to_owned());
+        Some((builder.finish(), length + 3))
     }
 
     /// Resolves a template inside a string, which lookups render.
@@ -505,7 +540,12 @@ fn add_hosts(
         let scope = variables.downcast_object_ref::<ScopeDict>()?;
         for name in names.iter().filter(|name| scope.0.may_define(name)) {
             if let Some(value) = variables.get_attr(name).ok().filter(|v| !v.is_undefined()) {
-                builder.add_text(&format!("{host}.{name}"));
+                // With only one variable, leaving out its name lets it be renamed.
+                builder.add_text(&if names.len() == 1 {
+                    host.to_string()
+                } else {
+                    format!("{host}.{name}")
+                });
                 add_value(builder, &value, 0);
             }
         }

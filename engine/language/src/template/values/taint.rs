@@ -176,7 +176,9 @@ pub(crate) fn forget_unknown_since(before: Taint) {
 /// even be defined, so that `is defined` is unknown too.
 pub(crate) fn possibly_undefined_value(description: &str) -> JinjaValue {
     let error = unknown_error(description);
-    let allows_placeholder = DEFINED_TESTS.get() == 0 && ALLOWS_PLACEHOLDERS.get();
+    // A diff has many such variables. The test keeps its taint, so only its own block becomes a gap.
+    let allows_placeholder =
+        (DEFINED_TESTS.get() == 0 || crate::confinement::is_active()) && ALLOWS_PLACEHOLDERS.get();
     if allows_placeholder {
         JinjaValue::from_object(undefined::Placeholder { secret: false })
     } else {

@@ -16,6 +16,7 @@ mod resources;
 mod settings;
 mod unloaded;
 mod variables;
+mod written;
 
 use crate::apply::action::recording::{reports_facts, snapshot_key};
 use crate::apply::context::TaskContext;
@@ -166,6 +167,10 @@ fn add_declaration(
     conditions: &UnknownConditions,
     mut declaration: Declaration,
 ) {
+    let is_known = declaration.unknown_inputs.is_empty()
+        && declaration.unknown_reason.is_none()
+        && declaration.error.is_none();
+    let triggers = if is_known { conditions.triggers(ctx) } else { Vec::new() };
     conditions.apply_to(&mut declaration);
     if declaration.error.is_some() {
         identify_failure(ctx, scope, &mut declaration);
@@ -178,10 +183,39 @@ fn add_declaration(
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
         declaration.unknown_reason.get_or_insert_with(|| "may fail".into());
     }
-    let (notifies, source) = (handlers::notified_numbers(ctx, scope), declaration.origin.source);
-    declaration.origin = Origin { notifies, source, ..origin(ctx) };
+    let (notifies, missing_handlers) = handlers::notified(ctx, scope);
+    let source = declaration.origin.source.take();
+    declaration.origin = Origin { notifies, missing_handlers, triggers, source, ..origin(ctx) };
+    add_inputs(ctx, scope, &mut declaration);
     settings::add_to(ctx, scope, &mut declaration);
     lock(&ctx.declarations).push(declaration);
+}
+
+/// In a diff, adds what relates a declaration to the changed files.
+fn add_inputs(ctx: &TaskContext<'_>, scope: &HostScope, declaration: &mut Declaration) {
+    let Some(collector) = ctx.run.mode.collector().filter(|_| language::confinement::is_active())
+    else {
+        return;
+    };
+    let origin = &mut declaration.origin;
+    let source = origin
+        .source
+        .as_deref()
+        .filter(|_| short_name(&ctx.task.action.module) == "template")
+        .map(Path::new);
+    (origin.text_hash, origin.variables) =
+        reads::summary(ctx, source, &collector.changed_variables.dependents);
+    origin.is_hidden = written::is_hidden(ctx, scope);
+    if declaration.category == Category::Failure {
+        origin.text = written::task(ctx, scope);
+    } else if !origin.is_hidden
+        && declaration.attributes.iter().any(|attribute| attribute.is_unknown)
+    {
+        let template = source.and_then(|path| written::template(ctx, path));
+        origin.text.extend(
+            template.map(|text| (plan::review::TEMPLATE_FIELD.to_owned(), text.to_string())),
+        );
+    }
 }
 
 fn origin(ctx: &TaskContext<'_>) -> Origin {
@@ -303,6 +337,7 @@ fn declare_failure(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     }
     identify_failure(ctx, &ctx.scope, &mut failure);
     (failure.error, failure.origin) = (Some(message), origin(ctx));
+    add_inputs(ctx, &ctx.scope, &mut failure);
     lock(&ctx.declarations).push(failure);
 }
 
@@ -310,6 +345,13 @@ fn declare_failure(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
 pub(super) fn commit_declarations(ctx: &TaskContext<'_>) {
     let Some(collector) = ctx.run.mode.collector() else { return };
     declare_unreadable_sources(ctx, collector);
+    if let Some(name) = &ctx.task.register {
+        collector.set_registering_task(
+            ctx.host,
+            name,
+            ctx.task.changed_when.is_none().then_some(&ctx.task_info.place),
+        );
+    }
     let handler = handlers::running_handler(ctx, collector);
     let is_recurring =
         handler.is_some_and(|number| collector.is_recurring_handler(ctx.host, number));

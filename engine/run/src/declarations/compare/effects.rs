@@ -1,5 +1,7 @@
 //! Where each difference comes from, so that it can be attributed to the changed files.
 
+use super::resource::Difference;
+use crate::declarations::spool::Index;
 use crate::declarations::{Category, Declaration, Origin};
 use indexmap::IndexMap;
 use std::collections::BTreeSet;
@@ -20,6 +22,18 @@ pub struct Effect {
     pub source: Option<String>,
     /// Why the task was not evaluated.
     pub failure: Option<String>,
+    /// The changed variables that the task reads. For a missing role, also the changed files.
+    pub inputs: Vec<String>,
+    /// The name of the role, if the resource is one that is not installed.
+    pub missing_role: Option<String>,
+    /// True if only one revision has a task with this text.
+    pub is_task_changed: bool,
+    /// True if only one revision declares the resource.
+    pub is_added_or_removed: bool,
+    /// True if the report cannot show how a value changes, although it is no secret.
+    pub has_unknown_values: bool,
+    /// True for `no_log` and `diff: false`.
+    pub is_hidden: bool,
 }
 
 impl Effect {
@@ -33,7 +47,17 @@ impl Effect {
         }
     }
 
-    pub(super) fn of(declaration: &Declaration) -> Effect {
+    pub(super) fn of_difference(difference: &Difference, indexes: [&Index; 2]) -> Effect {
+        let mut effect = Effect::of(&difference.declaration, indexes);
+        effect.is_added_or_removed = difference.is_added_or_removed;
+        effect.has_unknown_values = difference.has_unknown_values;
+        if difference.declaration.category == Category::Opaque {
+            effect.inputs.extend(difference.change.fields.iter().map(|field| field.name.clone()));
+        }
+        effect
+    }
+
+    pub(super) fn of(declaration: &Declaration, indexes: [&Index; 2]) -> Effect {
         let Declaration { origin, resource, .. } = declaration;
         let name = resource.name.lines().next().unwrap_or_default();
         let description = if declaration.category == Category::Failure {
@@ -48,6 +72,17 @@ impl Effect {
                 error.lines().next().unwrap_or_default()
             )
         });
-        Effect { description, failure, ..Effect::at(origin) }
+        Effect {
+            description,
+            failure,
+            inputs: origin.variables.clone(),
+            missing_role: (resource.kind_name() == plan::review::MISSING_ROLE_KIND)
+                .then(|| resource.name.clone()),
+            is_hidden: origin.is_hidden,
+            is_task_changed: indexes
+                .iter()
+                .any(|index| !index.text_hashes.contains(&origin.text_hash)),
+            ..Effect::at(origin)
+        }
     }
 }

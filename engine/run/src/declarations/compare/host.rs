@@ -7,6 +7,7 @@ use indexmap::IndexMap;
 use protocol::change::Action;
 use protocol::model::kind::Kind;
 use protocol::value::Value;
+use std::collections::HashSet;
 use std::io;
 use std::rc::Rc;
 
@@ -58,11 +59,16 @@ pub(super) fn compare(
     }
     removed.retain(|old| old.origin.handler.is_none() && old.category != Category::Failure);
     for old in removed.extract_if(.., |old| old.category == Category::Opaque) {
-        differences.push(Difference::unknown(&(0, old), "it is no longer used"));
+        differences.push(Difference {
+            is_added_or_removed: true,
+            ..Difference::unknown(&(0, old), "it is no longer used")
+        });
     }
     pair_replaced_commands(&mut differences, &mut removed);
+    resolve_triggers(&mut differences);
     add_stale_queries(&mut differences, head, &new)?;
     let untriggered_handlers = add_handlers(&mut differences, head, &new)?;
+    add_missing_handlers(&mut differences, new.len());
     differences.sort_by_key(|difference| difference.position);
     Ok(HostComparison { differences, removed, untriggered_handlers })
 }
@@ -92,6 +98,7 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
         else {
             continue;
         };
+        difference.is_added_or_removed = false;
         let before = Value::str(&old.resource.name);
         if old.resource.name == new.resource.name {
             continue;
@@ -101,6 +108,50 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
         } else {
             resource::planned_field("instead of", Value::Null, before)
         });
+    }
+}
+
+/// Treats a task with `when: result is changed` like a handler: it runs if the registering task differs.
+fn resolve_triggers(differences: &mut [Difference]) {
+    differences.sort_by_key(|difference| difference.position);
+    let mut changed_tasks = HashSet::new();
+    for difference in differences {
+        let declaration = difference.declaration.clone();
+        let origin = &declaration.origin;
+        if origin.triggers.iter().any(|task| changed_tasks.contains(&(origin.play, task.clone()))) {
+            if difference.change.fields.is_empty() && !difference.is_added_or_removed {
+                *difference = Difference::triggered(&(difference.position, declaration.clone()));
+            }
+            difference.certainty = Certainty::Known;
+        }
+        // A triggered task may find its resource as it declares it.
+        let reports_change = !difference.is_triggered || difference.change.action == Action::Run;
+        if difference.certainty == Certainty::Known && reports_change {
+            changed_tasks.insert((origin.play, origin.place.clone()));
+        }
+    }
+}
+
+/// Adds the notified handlers that only a missing role can have, at `position`.
+fn add_missing_handlers(differences: &mut Vec<Difference>, position: usize) {
+    let mut handlers = IndexMap::new();
+    for difference in differences
+        .iter()
+        .filter(|difference| !matches!(difference.certainty, Certainty::Failed(_)))
+    {
+        let origin = &difference.declaration.origin;
+        for name in &origin.missing_handlers {
+            handlers.entry(name.clone()).or_insert_with(|| origin.clone());
+        }
+    }
+    for (name, origin) in handlers {
+        let unknown_reason = Some("no installed role has this handler".to_owned());
+        let handler = Declaration {
+            origin,
+            unknown_reason,
+            ..Declaration::new(Category::Command, "handler", name)
+        };
+        differences.push(Difference::triggered(&(position, Rc::new(handler))));
     }
 }
 
@@ -124,7 +175,8 @@ fn add_stale_queries(
                 "later tasks may change, because they use a result that depends on {} {}",
                 change.kind, change.name
             );
-            outdated.push(Difference::unknown(&probe, &reason));
+            outdated
+                .push(Difference { is_triggered: true, ..Difference::unknown(&probe, &reason) });
         }
     }
     differences.extend(outdated);
@@ -182,12 +234,17 @@ fn add_handlers(
         for handler in handlers.extract_if(.., is_notified) {
             // A handler is evaluated once for each flush.
             let identity = handler.1.identity();
-            changed.retain(|other| other.position != handler.0);
+            let is_changed =
+                changed.extract_if(.., |other| other.position == handler.0).count() > 0;
             if seen.contains(&identity) {
                 continue;
             }
             seen.push(identity);
-            let mut difference = Difference::added(&handler);
+            let mut difference = if is_changed {
+                Difference::added(&handler)
+            } else {
+                Difference::triggered(&handler)
+            };
             if !is_certain {
                 difference.certainty = Certainty::Unknown(ONLY_IF_NOTIFIED.into());
             }

@@ -6,7 +6,7 @@ use protocol::change::{Action, Field};
 use protocol::model::kind::{Kind, RECREATED_FIELD};
 use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 const NOT_DECLARED: &str = "(not declared)";
@@ -31,6 +31,11 @@ pub(super) struct Difference {
     pub(super) notifies: Vec<(usize, usize)>,
     /// True for a handler that every apply may trigger.
     pub(super) is_recurring: bool,
+    /// True if it only follows from another difference, as a notified handler does.
+    pub(super) is_triggered: bool,
+    pub(super) is_added_or_removed: bool,
+    /// True if a part of a value has changed that cannot be computed.
+    pub(super) has_unknown_values: bool,
 }
 
 /// How certain a difference is.
@@ -47,6 +52,21 @@ impl Difference {
         DeclarationGroup(vec![declaration.clone()]).difference(None)
     }
 
+    /// Returns the run of an unchanged task that another difference triggers. Its arguments are no changes.
+    pub(super) fn triggered(declaration: &Positioned) -> Difference {
+        let mut difference = Difference { is_triggered: true, ..Difference::added(declaration) };
+        let change = &mut difference.change;
+        if declaration.1.resource.kind() == Kind::Unit
+            && change.fields.iter().any(|field| field.name == "state")
+        {
+            change.fields.retain(|field| field.name == "state");
+        } else if change.action == Action::Create {
+            change.action = Action::Update;
+            change.fields.clear();
+        }
+        difference
+    }
+
     /// Returns the unknown effect of a declaration that is the same in both revisions.
     pub(super) fn unknown((position, declaration): &Positioned, reason: &str) -> Difference {
         Difference {
@@ -56,6 +76,9 @@ impl Difference {
             certainty: Certainty::Unknown(reason.to_owned()),
             notifies: notified_handlers(&declaration.origin).collect(),
             is_recurring: declaration.is_recurring,
+            is_triggered: false,
+            is_added_or_removed: false,
+            has_unknown_values: false,
         }
     }
 }
@@ -72,7 +95,14 @@ pub(super) fn compare(
     let mut old: Vec<Option<DeclarationGroup>> =
         group_declarations(old).into_iter().map(Some).collect();
     let (mut differences, mut unmatched, mut last_match) = (Vec::new(), Vec::new(), 0);
-    for new in group_declarations(new) {
+    let mut new = group_declarations(new);
+    // If several playbooks have a command or a missing role, the one that did not have it gets the change.
+    if new.iter().all(|new| matches!(new.first().category, Category::Command | Category::Opaque)) {
+        let playbooks: BTreeSet<&String> =
+            old.iter().flatten().map(|old| &old.first().origin.playbook).collect();
+        new.sort_by_key(|new| !playbooks.contains(&new.first().origin.playbook));
+    }
+    for new in new {
         let is_same =
             |old: &Option<DeclarationGroup>| old.as_ref().is_some_and(|old| old.is_same(&new));
         let Some(index) = old.iter().position(is_same) else {
@@ -209,6 +239,14 @@ impl DeclarationGroup {
             attribute_field(name, before, self.attribute(name))
         };
         let mut fields: Vec<PlannedField> = names.iter().map(describe).collect();
+        let has_unknown_values = old.is_some_and(|old| self.has_hidden_change(old));
+        if first.category == Category::Failure {
+            fields = written_fields(old.map(|old| &old.first().origin.text), &first.origin.text);
+        } else if let Some(old) =
+            old.filter(|old| has_unknown_values && !old.first().origin.text.is_empty())
+        {
+            fields.extend(written_fields(Some(&old.first().origin.text), &first.origin.text));
+        }
         if let Some(home) = home {
             fields.retain(|field| field.name != "home" && field.name != "remove");
             fields.push(planned_field("home", home.into(), Value::Null));
@@ -220,6 +258,11 @@ impl DeclarationGroup {
             old.is_none() || part.1.attributes.iter().any(|attribute| is_changed(&attribute))
         };
         let mut parts: Vec<&Positioned> = self.0.iter().filter(causes_change).collect();
+        // A task that runs again in a later play finds nothing left to change.
+        let mut seen = BTreeSet::new();
+        parts.retain(|(_, part)| {
+            seen.insert((part.origin.place.clone(), part.identity().digest().to_owned()))
+        });
         if parts.is_empty() {
             parts.push(&self.0[0]);
         }
@@ -227,6 +270,9 @@ impl DeclarationGroup {
         let action = if is_update { Action::Update } else { first.action };
         let mut change = planned_change(action, first, fields);
         change.kind = kind.unwrap_or(change.kind);
+        if first.category == Category::Failure {
+            change.kind = playbook::short_name(&first.origin.module).to_owned();
+        }
         Difference {
             position: parts[0].0,
             declaration: parts[0].1.clone(),
@@ -234,6 +280,9 @@ impl DeclarationGroup {
             certainty,
             notifies: parts.iter().flat_map(|(_, part)| notified_handlers(&part.origin)).collect(),
             is_recurring: self.is_recurring(),
+            is_triggered: false,
+            is_added_or_removed: old.is_none(),
+            has_unknown_values,
         }
     }
 
@@ -255,6 +304,20 @@ impl DeclarationGroup {
 
     fn causes(&self) -> impl Iterator<Item = (&String, &String)> {
         self.0.iter().flat_map(|(_, part)| &part.unknown_inputs)
+    }
+
+    /// Returns true if an attribute differs from `old` only in a part that is unknown.
+    fn has_hidden_change(&self, old: &DeclarationGroup) -> bool {
+        let is_hidden = |new: &Attribute, old: &Attribute| {
+            (new.is_unknown || old.is_unknown)
+                && (new.display_value == old.display_value
+                    || new.is_wholly_unknown
+                    || old.is_wholly_unknown)
+        };
+        self.attributes().any(|new| {
+            old.attribute(&new.name)
+                .is_some_and(|old| !old.has_same_value(new) && is_hidden(new, old))
+        })
     }
 
     /// Decides whether the change from `old` is known, unknown or a failure.
@@ -282,16 +345,7 @@ impl DeclarationGroup {
             return Certainty::Unknown(unknown_reason.clone());
         }
         let Some(old) = old else { return Certainty::Known };
-        let is_hidden = |new: &Attribute, old: &Attribute| {
-            (new.is_unknown || old.is_unknown)
-                && (new.display_value == old.display_value
-                    || new.is_wholly_unknown
-                    || old.is_wholly_unknown)
-        };
-        let has_hidden_change = self.attributes().any(|new| {
-            old.attribute(&new.name)
-                .is_some_and(|old| !old.has_same_value(new) && is_hidden(new, old))
-        });
+        let has_hidden_change = self.has_hidden_change(old);
         if has_hidden_change && old.first().error.is_some() {
             return Certainty::Unknown(
                 "the task no longer fails, and the old value is unknown".into(),
@@ -397,4 +451,21 @@ pub(super) fn planned_field(name: &str, before: Value, after: Value) -> PlannedF
     let (before, after) =
         if diff.is_some() { (Value::Null, Value::Null) } else { (field.before, field.after) };
     PlannedField { name: field.name, before, after, diff, partial: None, seal: None }
+}
+
+/// Describes how the text of a task has changed. An empty text may not be shown.
+pub(super) fn written_fields(
+    old: Option<&BTreeMap<String, String>>,
+    new: &BTreeMap<String, String>,
+) -> Vec<PlannedField> {
+    if new.is_empty() || old.is_some_and(BTreeMap::is_empty) {
+        return Vec::new();
+    }
+    let names: BTreeSet<&String> = old.into_iter().chain([new]).flat_map(BTreeMap::keys).collect();
+    let field = |name: &String| {
+        let [before, after] = [old, Some(new)]
+            .map(|text| text.and_then(|text| text.get(name)).map_or(Value::Null, Value::str));
+        (before != after).then(|| planned_field(name, before, after))
+    };
+    names.into_iter().filter_map(field).collect()
 }

@@ -27,7 +27,12 @@ impl SettingChanges {
     ) -> io::Result<()> {
         let mut add = |old: &Settings, new: &Settings, subject: Option<String>, effect: &Effect| {
             for transition in transitions(old, new) {
-                let effect = Effect { description: transition.0.clone(), ..effect.clone() };
+                let effect = Effect {
+                    description: transition.0.clone(),
+                    inputs: vec![transition.0.clone()],
+                    is_task_changed: true,
+                    ..effect.clone()
+                };
                 effects.entry(effect).or_default().insert(host.to_owned());
                 self.0.entry((transition, subject.clone())).or_default().insert(host.to_owned());
             }

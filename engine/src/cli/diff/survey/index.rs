@@ -47,11 +47,16 @@ pub(super) struct Index<'a> {
     /// The texts of all `Reference::NamePart`s.
     name_parts: HashSet<String>,
     roles: HashSet<&'a Path>,
+    /// The files in `group_vars`, by group.
+    group_files: HashMap<&'a str, Vec<&'a Path>>,
+    /// The variables that each file defines.
+    definitions: HashMap<&'a Path, Vec<String>>,
+    link_targets: HashSet<&'a Path>,
     /// Files and directories by their last component.
     by_name: HashMap<&'a str, BTreeSet<&'a Path>>,
     children: HashMap<&'a Path, BTreeSet<&'a Path>>,
     users: HashMap<Item<'a>, HashSet<Item<'a>>>,
-    /// The items that mention a directory without saying that they read it.
+    /// The items that mention a directory or template without saying that they read it.
     possible_users: HashMap<&'a Path, HashSet<Item<'a>>>,
     /// The results of `find_paths`.
     found_paths: HashMap<String, Vec<&'a Path>>,
@@ -63,6 +68,9 @@ impl<'a> Index<'a> {
         let mut index = Index::default();
         for file in files {
             index.roles.extend(layout::role_directory(file));
+            if let Some(layout::Owner::Group(group)) = layout::owner(file) {
+                index.group_files.entry(group).or_default().push(file);
+            }
             for path in file.ancestors() {
                 let Some(name) = names(path).next_back() else { break };
                 if !index.children.entry(parent(path)).or_default().insert(path) {
@@ -91,8 +99,26 @@ impl<'a> Index<'a> {
     pub(super) fn add_link(&mut self, link: &'a Path, target: &Path) {
         let known = self.children.get(parent(target)).and_then(|entries| entries.get(target));
         if let Some(target) = known.copied() {
+            self.link_targets.insert(target);
             self.users.entry(Item::File(target)).or_default().insert(Item::File(link));
         }
+    }
+
+    /// Returns true for a directory into which no link leads.
+    pub(super) fn is_unlinked_directory(&self, path: &Path) -> bool {
+        self.children.contains_key(path)
+            && !self.link_targets.iter().any(|target| target.starts_with(path))
+    }
+
+    /// Returns the variables in a group's files, or `None` if one of them cannot be read.
+    pub(super) fn group_variables(&self, group: &str) -> Option<Vec<String>> {
+        let files = self.group_files.get(group).into_iter().flatten();
+        Some(
+            files
+                .map(|file| self.definitions.get(file).cloned())
+                .collect::<Option<Vec<_>>>()?
+                .concat(),
+        )
     }
 
     /// Adds one revision of a file.
@@ -159,7 +185,23 @@ impl<'a> Index<'a> {
         for (name, value) in entries(variables) {
             let mut found = References::new();
             references::scan_node("", value, &mut found);
-            self.add_references(&Item::Definition(path, name.to_owned()), path, found);
+            let definition = Item::Definition(path, name.to_owned());
+            self.add_references(&definition, path, found);
+            self.add_template_names(&definition, value);
+            self.definitions.entry(path).or_default().push(name.to_owned());
+        }
+    }
+
+    /// Records the templates that a value may name without `.j2`, which a role then appends.
+    fn add_template_names(&mut self, user: &Item<'a>, value: &Node) {
+        for inner in
+            value.as_list().into_iter().flatten().chain(entries(value).map(|(_, inner)| inner))
+        {
+            self.add_template_names(user, inner);
+        }
+        let Some(name) = value.as_str().and_then(|text| text.rsplit('/').next()) else { return };
+        for template in self.by_name.get(format!("{name}.j2").as_str()).into_iter().flatten() {
+            self.possible_users.entry(template).or_default().insert(user.clone());
         }
     }
 

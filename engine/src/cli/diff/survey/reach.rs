@@ -1,5 +1,6 @@
 //! Decides which playbooks and hosts a changed file may affect.
 
+use super::VariableNote;
 use super::index::{Index, Item, Plays, files};
 use super::layout::{self, Owner};
 use super::references::Reference;
@@ -126,10 +127,21 @@ impl<'a> Tracer<'a> {
     }
 
     /// Returns the playbooks in which one host may read these variables of another.
-    fn across_hosts(&self, names: &[String]) -> Playbooks<'a> {
+    pub(super) fn across_hosts(&self, names: &[String]) -> Playbooks<'a> {
         let readers =
             self.readers(names).into_iter().filter(|item| self.other_host_readers.contains(item));
         &self.index.playbooks_using(readers) | &self.opaque_across_hosts
+    }
+
+    pub(super) fn describe_variable(&self, name: &str) -> VariableNote {
+        let variable = Reference::Variable(name.to_owned());
+        let has_readers = self.index.direct_users(variable).next().is_some();
+        let dependents =
+            self.readers(&[name.to_owned()]).into_iter().filter_map(|item| match item {
+                Item::Named(Reference::Variable(name)) => Some(name),
+                _ => None,
+            });
+        VariableNote { dependents: dependents.collect(), has_readers }
     }
 
     fn readers(&self, names: &[String]) -> HashSet<Item<'a>> {

@@ -15,13 +15,13 @@ type Hosts = BTreeSet<String>;
 pub(super) type Targets<'a> = BTreeMap<&'a Path, Option<Hosts>>;
 
 /// Selects among `playbooks`. `inventories` holds both revisions of the inventory, if their hosts and
-/// groups are known.
+/// groups are known. Also returns the hosts that differ between those.
 pub(super) fn select<'a>(
     tracer: &Tracer<'a>,
     playbooks: &Playbooks<'a>,
     reaches: &[Reach<'a>],
     inventories: Option<&[Inventory; 2]>,
-) -> Targets<'a> {
+) -> (Targets<'a>, Hosts) {
     let (changed_hosts, readers) =
         inventories.map(|both| compare_inventories(tracer, both)).unwrap_or_default();
     let mut targets = Targets::new();
@@ -44,7 +44,7 @@ pub(super) fn select<'a>(
             }
         }
     }
-    targets
+    (targets, changed_hosts)
 }
 
 /// Selects hosts for one playbook. Its methods return `None` for all hosts.
@@ -58,6 +58,7 @@ struct HostSelector<'a, 'b> {
 impl<'a> HostSelector<'a, '_> {
     /// Returns the hosts to evaluate for these changes, in addition to `hosts`.
     fn affected(&self, reaches: &[&Reach<'a>], mut hosts: Hosts) -> Option<Hosts> {
+        let mut has_empty_plays = false;
         for reach in reaches {
             let mut is_everywhere = reach.playbooks.contains(self.playbook);
             for (owner, _) in
@@ -72,14 +73,13 @@ impl<'a> HostSelector<'a, '_> {
                 }
             }
             if is_everywhere {
-                // Plays without hosts are still loaded, for their mistakes.
-                hosts.extend(
-                    self.of_plays(reach.plays.as_ref()?).filter(|hosts| !hosts.is_empty())?,
-                );
+                let selected = self.of_plays(reach.plays.as_ref()?)?;
+                has_empty_plays |= selected.is_empty();
+                hosts.extend(selected);
             }
         }
         let changes_inventory = self.tracer.changes_inventory.contains(self.playbook);
-        if hosts.is_empty() && !changes_inventory {
+        if hosts.is_empty() && !changes_inventory && !has_empty_plays {
             return Some(hosts);
         }
         let patterns =
@@ -88,12 +88,18 @@ impl<'a> HostSelector<'a, '_> {
             && !changes_inventory
         {
             if all.is_disjoint(&hosts) {
-                return Some(Hosts::new());
+                // Plays without hosts are still loaded, for their mistakes. That takes a run on any host.
+                return if has_empty_plays {
+                    all.first().map(|host| Hosts::from([host.clone()]))
+                } else {
+                    Some(Hosts::new())
+                };
             } else if all.is_subset(&hosts) {
                 return None;
             }
         }
         let is_independent = !changes_inventory
+            && !hosts.is_empty()
             && !self.tracer.shares_state.contains(self.playbook)
             && self.of_plays(self.tracer.needs_all_hosts.as_ref()?)?.is_disjoint(&hosts);
         is_independent.then_some(hosts)
@@ -124,6 +130,9 @@ fn compare_inventories<'a>(
     [old, new]: &[Inventory; 2],
 ) -> (Hosts, Playbooks<'a>) {
     let (mut hosts, mut groups) = (Hosts::new(), Vec::new());
+    // The variables that may have other values on those hosts, or `None` for any.
+    let mut variables =
+        old.hosts.keys().eq(new.hosts.keys()).then(|| vec!["group_names".to_owned()]);
     for group in old.groups.keys().chain(new.groups.keys()).collect::<IndexSet<_>>() {
         let members = [old, new].map(|inventory| inventory.hosts_of(group));
         if members[0] != members[1] {
@@ -137,18 +146,30 @@ fn compare_inventories<'a>(
         let [old_rank, new_rank] =
             sides.map(|group| group.map(|group| (group.priority, &group.children)));
         let is_same = has_same_variables && (old_rank == new_rank || group == "all");
+        if !is_same || before != after {
+            let inline = sides.into_iter().flatten().flat_map(|group| group.vars.keys().cloned());
+            let in_files = tracer.index.group_variables(group).filter(|_| is_same);
+            variables = variables.zip(in_files).map(|(mut names, in_files)| {
+                names.extend(inline.chain(in_files));
+                names
+            });
+        }
         hosts.extend(if is_same { &before ^ &after } else { &before | &after });
     }
     for host in new.hosts.keys() {
         let is_same = are_same_variables(
             [old, new].map(|inventory| inventory.hosts.get(host).map(|host| &*host.vars)),
         );
+        variables = variables.filter(|_| is_same);
         hosts.extend((!is_same).then(|| host.clone()));
     }
     let mut playbooks = tracer.index.playbooks_using(groups.into_iter().map(Item::Named));
     if !hosts.is_empty() {
-        // A host in another group may have other values for any variable.
-        playbooks.extend(tracer.index.playbooks_using([Item::Named(Reference::OtherHosts)]));
+        playbooks.extend(match variables {
+            // Facts that a host's tasks set may depend on its groups too.
+            Some(names) => &tracer.across_hosts(&names) | &tracer.shares_state,
+            None => tracer.index.playbooks_using([Item::Named(Reference::OtherHosts)]),
+        });
     }
     (hosts, playbooks)
 }

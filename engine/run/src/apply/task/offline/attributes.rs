@@ -110,7 +110,15 @@ impl RenderedArgument {
         let items = match &self.value {
             Value::List(items) if is_short && self.display_text.is_none() => items
                 .iter()
-                .map(|item| RenderedArgument::new("", item.clone()).text().to_string())
+                .map(|item| {
+                    let text = RenderedArgument::new("", item.clone()).text();
+                    // Without a dash, the entries of neighbouring dictionaries would run together.
+                    if item.as_map().is_some() {
+                        format!("- {}", text.trim_end().replace('\n', "\n  "))
+                    } else {
+                        text.to_string()
+                    }
+                })
                 .collect(),
             _ => Vec::new(),
         };

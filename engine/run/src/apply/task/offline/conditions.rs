@@ -70,6 +70,26 @@ impl UnknownConditions {
         self.0.iter().for_each(|condition| builder.add_identity(condition));
     }
 
+    /// If the only unknown condition is that one of some tasks reports a change, returns their locations.
+    pub(super) fn triggers(&self, ctx: &TaskContext<'_>) -> Vec<String> {
+        let Some(collector) = ctx.run.mode.collector().filter(|_| self.0.len() == 1) else {
+            return Vec::new();
+        };
+        let task_of = |term: &str| {
+            let name = [".changed", " is changed", "['changed']"]
+                .iter()
+                .find_map(|test| term.trim().strip_suffix(test))?;
+            collector.registering_task(ctx.host, name)
+        };
+        let tasks = ctx.inherited.when.iter().find_map(|node| {
+            let tasks: Vec<String> =
+                node.as_str()?.split(" or ").map(task_of).collect::<Option<_>>()?;
+            let result = ctx.run.templates.evaluate_condition(node, &ctx.scope.template_scope());
+            matches!(result, Ok(Condition::Unknown(_))).then_some(tasks)
+        });
+        tasks.unwrap_or_default()
+    }
+
     /// Marks a declaration as depending on these unknown conditions.
     pub(super) fn apply_to(&self, declaration: &mut Declaration) {
         if self.is_empty() {

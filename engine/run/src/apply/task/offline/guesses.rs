@@ -16,6 +16,7 @@ pub(crate) fn examine_task(ctx: &TaskContext<'_>) {
         return;
     }
     offline::record_task(ctx.host, &ctx.task_info.name);
+    super::written::record_changed_variables(ctx);
     let has_no_effect = ctx.task.own || short_name(&ctx.task.action.module) == "debug";
     if ctx.scope.hidden_sources().is_empty() || has_no_effect {
         return;
@@ -40,12 +41,14 @@ pub(crate) fn examine_task(ctx: &TaskContext<'_>) {
         .flat_map(|node| reads::in_node(ctx, node, true))
         .chain(loop_reads());
     report_misspellings(scopes.first().unwrap_or(&ctx.scope), &direct.collect::<Vec<_>>());
-    let Some((_, cause)) = guesses.first() else { return };
+    let Some((first_scope, cause)) = guesses.first() else { return };
     let mut builder = IdentityBuilder::default();
     guesses.iter().for_each(|(scope, _)| builder.add_identity(&reads::task_identity(ctx, scope)));
     offline::record_unevaluated(UnevaluatedTask {
         name: ctx.task_info.name.clone(),
         place: ctx.task_info.place.clone(),
+        module: short_name(&ctx.task.action.module).to_owned(),
+        text: super::written::task(ctx, first_scope),
         cause: cause.clone(),
         digest: builder.finish().digest().to_owned(),
         hosts: [ctx.host.to_owned()].into(),

@@ -16,26 +16,35 @@ use protocol::change::Action;
 /// The values of `state` that ask for an action, not for a state.
 const RECURRING_STATES: [&str; 3] = ["reloaded", "restarted", "touch"];
 
-/// Returns the numbers of the handlers that the task notifies if it changes something.
-pub(super) fn notified_numbers(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<usize> {
+/// Returns the numbers of the handlers that the task notifies if it changes something, and the
+/// notified names that only a missing role can have.
+pub(super) fn notified(ctx: &TaskContext<'_>, scope: &HostScope) -> (Vec<usize>, Vec<String>) {
     if !ctx.may_notify() || ctx.changes_nothing() {
-        return Vec::new();
+        return Default::default();
     }
     // A name that cannot be rendered fails the task, which `finish_task` reports.
     let names = ctx.notified_handlers(scope).unwrap_or_default();
-    let mut numbers = Vec::new();
+    let (mut numbers, mut missing) = (Vec::new(), Vec::new());
     for (name, node) in &names {
         let handlers = ctx.batch.handlers_notified_by(ctx.run, name);
         if handlers.is_empty() {
-            report_missing(ctx, scope, name, node);
+            missing.extend(report_missing(ctx, scope, name, node));
+        } else if let Some(role) = ctx.inherited.role.as_ref().filter(|_| !has_template(node)) {
+            offline::record_handler(&role.name, name, None);
         }
         numbers.extend(handlers);
     }
-    numbers
+    (numbers, missing)
 }
 
-/// Records a mistake for a name that no handler has, unless some handlers are unknown.
-fn report_missing(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, node: &Node) {
+/// Records a mistake for a name that no handler has, unless some handlers are unknown. Returns the
+/// name as it may be shown if a missing role may have the handler.
+fn report_missing(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    node: &Node,
+) -> Option<String> {
     let handlers: Vec<_> =
         lock(&ctx.batch.handlers).steps().filter_map(|step| step.task().cloned()).collect();
     let names = || handlers.iter().filter_map(|task| task.name.as_ref()?.as_str());
@@ -46,7 +55,7 @@ fn report_missing(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, node: &N
             || template.is_some_and(|(start, _)| name.starts_with(start))
     };
     if !ctx.run.options.error_on_missing_handler || handlers.iter().any(|task| is_unknown(task)) {
-        return;
+        return None;
     }
     let shown = if has_template(node) {
         super::redacted_message(ctx, scope, name)
@@ -56,18 +65,20 @@ fn report_missing(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, node: &N
     let error = Diagnostic::input(format!("no handler is called `{shown}` or listens to it"))
         .at(node.place());
     let error = error.suggest_similar(name, names());
-    // A role that is missing may have any handler, but hardly one that resembles a visible one, or
-    // that is notified by a role with handlers of its own.
-    let has_own_handlers = ctx.inherited.role.as_ref().is_some_and(|role| {
-        role.role.dependencies.is_empty()
-            && handlers.iter().any(|task| task.path.starts_with(&role.role.path))
-    });
+    // A role that is missing may have any handler, but hardly one that resembles a visible one.
     let is_typo = names().any(|other| {
         other.eq_ignore_ascii_case(name) || protocol::arguments::is_single_typo(name, other)
     });
-    if !super::unloaded::has_missing_role(ctx) || has_own_handlers || is_typo {
+    if !super::unloaded::has_missing_role(ctx) || is_typo {
         offline::record_mistake(error);
+        return None;
     }
+    if let Some(role) = &ctx.inherited.role
+        && handlers.iter().any(|task| task.path.starts_with(&role.role.path))
+    {
+        offline::record_handler(&role.name, &shown, Some(&error));
+    }
+    Some(shown)
 }
 
 /// Returns the number of the handler that the task is, or is included by.
@@ -98,7 +109,7 @@ pub(super) fn record_recurring(
         }
     };
     if is_recurring {
-        collector.add_recurring_handlers(ctx.host, notified_numbers(ctx, scope));
+        collector.add_recurring_handlers(ctx.host, notified(ctx, scope).0);
     }
 }
 

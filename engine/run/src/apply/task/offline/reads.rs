@@ -12,6 +12,7 @@ use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
 use playbook::short_name;
 use std::collections::{BTreeSet, HashMap};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, Mutex};
 
@@ -97,15 +98,59 @@ pub(super) fn in_arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Vec<Read
     let mut reads: Vec<Read> = arguments(ctx).flat_map(|node| in_node(ctx, node, false)).collect();
     if short_name(&ctx.task.action.module) == "template"
         && let Some(path) = source_file(ctx, scope)
-        && let Ok(source) = ctx.run.templates.vault().read_source(path)
     {
-        let start = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
-        for mut read in parse(ctx, source.text(), &start, false).iter().cloned() {
-            read.location.source = source.clone();
-            reads.push(read);
-        }
+        reads.extend(in_template(ctx, &path));
     }
     reads
+}
+
+fn in_template(ctx: &TaskContext<'_>, path: &Path) -> Vec<Read> {
+    // Rendering reports a template that cannot be read.
+    let Ok(source) = ctx.run.templates.vault().read_source(path) else { return Vec::new() };
+    let start = SourceLocation { source: source.clone(), line: 1, column: 1, length: 0 };
+    let mut reads = parse(ctx, source.text(), &start, false).to_vec();
+    reads.iter_mut().for_each(|read| read.location.source = source.clone());
+    reads
+}
+
+/// Returns a hash of a task's text, and those of the `wanted` variables that it or its `template` names.
+pub(super) fn summary(
+    ctx: &TaskContext<'_>,
+    template: Option<&Path>,
+    wanted: &BTreeSet<String>,
+) -> (u64, Vec<String>) {
+    /// By the task's location and column, and the template. All hosts and items have the same.
+    type Summaries = HashMap<(String, u32, Option<PathBuf>), (u64, Vec<String>)>;
+    static SUMMARIES: LazyLock<Mutex<Summaries>> = LazyLock::new(Mutex::default);
+    let select = |reads: Vec<Read>| {
+        reads.into_iter().map(|read| read.name).filter(|name| wanted.contains(name))
+    };
+    let summarize = || {
+        let (task, mut hasher, mut reads) = (ctx.task, DefaultHasher::new(), Vec::new());
+        short_name(&task.action.module).hash(&mut hasher);
+        let items = task.looped.iter().map(|task_loop| &task_loop.items);
+        for node in
+            arguments(ctx).chain(items).chain(task.keywords.vars.iter().map(|(_, node)| node))
+        {
+            node.raw_value().to_string().hash(&mut hasher);
+            if !wanted.is_empty() {
+                reads.extend(in_node(ctx, node, false));
+            }
+        }
+        reads.extend(
+            template
+                .filter(|_| !wanted.is_empty())
+                .into_iter()
+                .flat_map(|path| in_template(ctx, path)),
+        );
+        (hasher.finish(), select(reads).collect())
+    };
+    let key = (ctx.task_info.place.clone(), ctx.task.place.column, template.map(Path::to_owned));
+    let (hash, mut names) = lock(&SUMMARIES).entry(key).or_insert_with(summarize).clone();
+    for node in ctx.inherited.when.iter().filter(|_| !wanted.is_empty()) {
+        names.extend(select(in_node(ctx, node, true)));
+    }
+    (hash, names)
 }
 
 /// Adds the variables that the definitions of these variables name in turn.
@@ -137,7 +182,7 @@ fn arguments<'a>(ctx: &TaskContext<'a>) -> impl Iterator<Item = &'a Node> + use<
 }
 
 /// Returns the project file that the task's `src` names, if it is known and exists.
-fn source_file(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<PathBuf> {
+pub(super) fn source_file(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<PathBuf> {
     let (_, node) = ctx.task.action.args.iter().find(|(name, _)| name == "src")?;
     let name = ctx.run.templates.render_value(node, &scope.template_scope()).ok()?;
     let name = name.as_str()?;

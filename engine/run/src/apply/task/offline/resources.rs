@@ -271,6 +271,15 @@ impl DeclarationBuilder<'_> {
     /// a query, because an earlier change may make the recorded result stale.
     fn declare_command(&mut self, is_recorded: bool) {
         let mut command_line = self.take_name(&COMMAND_ARGUMENTS);
+        if let Value::List(words) = command_line.displayed_value() {
+            let words: Vec<String> =
+                words.iter().map(|word| formats::shell::quoted(&word.to_string())).collect();
+            if command_line.is_plain() {
+                command_line.value = words.join(" ").into();
+            } else {
+                command_line.display_text = Some(Text::literal(words.join(" ")).into());
+            }
+        }
         if let Some(text) = command_line.value.as_str().filter(|_| !command_line.value.has_secret())
         {
             command_line.value = text.trim().into();

@@ -1,14 +1,17 @@
 //! Declares the roles, files and tasks that could not be loaded.
 
 use super::attributes::RenderedArgument;
+use super::written;
 use crate::apply::context::TaskContext;
-use crate::apply::run::redaction::SECRET_NAME_PARTS;
 use crate::declarations::Declaration;
 use crate::vars::HostScope;
 use language::confinement::{self, Identity};
 use language::locks::read;
 use language::template::{Binding, Scope};
 use language::unstable::offline::{self, Cause, CauseKind, FileUse};
+use plan::review::MISSING_ROLE_KIND;
+use protocol::change::Action;
+use protocol::model::text::Text;
 use protocol::value::Value;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -21,9 +24,12 @@ pub(super) fn declare(
     cause: &Cause,
     identity: &Identity,
 ) -> Declaration {
-    let kind = if cause.kind == CauseKind::Role { "role" } else { "tasks from" };
+    let kind = if cause.kind == CauseKind::Role { MISSING_ROLE_KIND } else { "tasks from" };
     let mut declaration =
         Declaration::opaque(kind, cause.name.clone(), identity, &format!("depends on {cause}"));
+    if cause.kind == CauseKind::Role {
+        declaration.action = Action::Create;
+    }
     declaration.key = format!("{kind} {}", cause.name);
     declaration.unknown_inputs.extend(cause.record().causes().clone());
     if !confinement::is_active() {
@@ -39,7 +45,20 @@ pub(super) fn declare(
         .chain(context.role.iter().map(|role| &role.params));
     let mut names: BTreeSet<String> = passed.flatten().map(|(name, _)| name.clone()).collect();
     names.extend(context.locals.get("ansible_loop_var").map(ToString::to_string));
-    names.extend(scope.names().into_iter().filter(|name| cause.is_role_of(name)));
+    let mut prefixed = scope.names();
+    let prefix = cause.role_prefix().unwrap_or_default();
+    prefixed.retain(|name| {
+        name.starts_with(&prefix) && cause.is_role_of(name) && !names.contains(name)
+    });
+    names.extend(prefixed.iter().cloned());
+    // The project may have such a name for its own use. The report then lists it as a changed variable.
+    let is_projects_own = |name: &String| {
+        ctx.run
+            .mode
+            .collector()
+            .is_some_and(|collector| collector.changed_variables.with_readers.contains(name))
+            && prefixed.contains(name)
+    };
     let mut files = BTreeSet::new();
     for name in names {
         let value = match scope.lookup(&name) {
@@ -51,15 +70,19 @@ pub(super) fn declare(
             }
             _ => continue,
         };
-        collect_files(&value, &ctx.batch.instance.dir, &mut files);
-        // The role's own `no_log` is unknown.
-        let text = format!("{name} {}", value.redacted()).to_lowercase();
+        collect_files(&value, &ctx.batch.instance.dir, &prefix, &mut files);
+        if is_projects_own(&name) && !written::is_hidden(ctx, scope) {
+            continue;
+        }
         let mut attribute = RenderedArgument::new(&name, value);
-        if scope.hidden
-            || scope.is_secret(&name)
-            || SECRET_NAME_PARTS.iter().any(|part| text.contains(part))
-        {
+        let displayed = attribute.displayed_value();
+        let public = written::without_likely_secrets(&name, &displayed);
+        if scope.hidden || scope.is_secret(&name) {
             attribute.hide();
+        } else if public != displayed {
+            let text =
+                public.as_str().map_or_else(|| language::yaml::to_yaml(&public), str::to_owned);
+            attribute.display_text = Some(Text::literal(text).into());
         }
         attribute.add_to(&mut declaration);
     }
@@ -70,29 +93,37 @@ pub(super) fn declare(
         let name = Cause::of_file(cause.kind, file).name;
         RenderedArgument { name, ..super::content::file_content(ctx, file) }
             .add_to(&mut declaration);
-        // What the role makes of the file is unknown, so a diff shows only that it has changed.
-        declaration
-            .attributes
-            .last_mut()
-            .into_iter()
-            .for_each(|attribute| attribute.is_withheld = true);
+        // The role may treat a file as a secret. A template gets its secrets from variables.
+        let is_template = file.extension().is_some_and(|extension| extension == "j2");
+        if let Some(attribute) = declaration.attributes.last_mut() {
+            attribute.is_withheld = hides_diff || !is_template || !offline::is_in_repository(file);
+        }
     }
     declaration.attributes.sort_by(|left, right| left.name.cmp(&right.name));
     declaration
 }
 
-/// Adds the project's files that a value names by their path from the playbook's directory.
-fn collect_files(value: &Value, directory: &Path, files: &mut BTreeSet<PathBuf>) {
+/// Adds the project's files that a value names by their path from the playbook's directory, or as
+/// `NAME` for `templates/NAME.j2` or `templates/ROLE/NAME.j2`.
+fn collect_files(value: &Value, directory: &Path, role: &str, files: &mut BTreeSet<PathBuf>) {
     match value {
-        Value::Str(name) if name.contains('/') => {
-            let path = offline::relocate(directory.join(&**name));
-            if path.is_file() && confinement::may_read(&path) {
-                files.insert(path);
-            }
+        Value::Str(name) if !name.is_empty() && !name.contains('\n') => {
+            let template = format!("{}.j2", name.trim_end_matches(".j2"));
+            let templates =
+                [role, ""].map(|inner| directory.join("templates").join(inner).join(&template));
+            let paths =
+                name.contains('/').then(|| directory.join(&**name)).into_iter().chain(templates);
+            files.extend(
+                paths
+                    .map(offline::relocate)
+                    .find(|path| path.is_file() && confinement::may_read(path)),
+            );
         }
-        Value::List(items) => items.iter().for_each(|item| collect_files(item, directory, files)),
+        Value::List(items) => {
+            items.iter().for_each(|item| collect_files(item, directory, role, files))
+        }
         Value::Map(entries) => {
-            entries.values().for_each(|item| collect_files(item, directory, files))
+            entries.values().for_each(|item| collect_files(item, directory, role, files))
         }
         _ => {}
     }
