@@ -1,8 +1,13 @@
 //! Manages packages with dnf and yum, which can both preview a transaction.
 
+mod dnf5;
 mod download;
 mod list;
 mod lookahead;
+mod names;
+mod repositories;
+mod streams;
+mod versions;
 
 use super::{
     PACKAGE_KIND, PackageManager, PackageState, PackageStep, Packages, no_such_package,
@@ -12,10 +17,11 @@ use crate::overlay::{dnf_cache_dir, is_dnf5, private_dnf_cache};
 use crate::packages::failure;
 use crate::processes::environment::PrivateDirectory;
 use crate::{Command, Output};
+use names::{Request, refers_to};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::path::Path;
 
 /// Options for dnf.
@@ -49,15 +55,8 @@ pub(super) struct TransactionRow {
 
 /// Options that dnf 5 accepts only after the subcommand (dnf5-changes-from-dnf4(7)). Other versions
 /// accept them there too.
-const SUBCOMMAND_OPTIONS: [&str; 7] = [
-    "--allowerasing",
-    "--best",
-    "--nobest",
-    "--downloadonly",
-    "--downloaddir=",
-    "--bugfix",
-    "--security",
-];
+const SUBCOMMAND_OPTIONS: [&str; 4] =
+    ["--allowerasing", "--downloadonly", "--bugfix", "--security"];
 
 /// The architectures whose packages can be installed alongside a 64-bit host's packages of the same
 /// name.
@@ -95,61 +94,59 @@ impl Packages<'_> {
         wanted: PackageState,
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
-        let (mut present, mut missing) = (Vec::new(), Vec::new());
-        for name in names {
+        use Request::{File, Group, Installed, Missing, Pattern};
+        let mut requests = Vec::new();
+        for name in names.iter().map(|name| name.trim()).filter(|name| !name.is_empty()) {
             self.host.declare_resource(PACKAGE_KIND, name, wanted == PackageState::Absent);
-            match self.is_rpm_installed(name, options)? {
-                true => present.push(name.clone()),
-                false => missing.push(name.clone()),
-            }
+            requests.push((name, self.classify_request(manager, name, options)?));
         }
-        if wanted == PackageState::Latest {
-            for name in &missing {
-                if self.selects_installed_rpm(name, options)? {
-                    present.push(name.clone());
-                }
-            }
-        }
+        let select = |kinds: &[Request]| -> Vec<String> {
+            let selected = requests.iter().filter(|(_, kind)| kinds.contains(kind));
+            selected.map(|(name, _)| (*name).to_owned()).collect()
+        };
+        let streams = self.pending_streams(&select(&[Group]), wanted, options)?;
         let mut messages: Vec<String> = Vec::new();
         match wanted {
             PackageState::Absent => {
-                // Pass all names, because groups and patterns never match an installed package's
-                // name.
-                let removal_messages =
-                    self.run_dnf_transaction(manager, "remove", names, options)?;
-                if removal_messages.is_empty() {
-                    messages.extend(
-                        missing
-                            .iter()
-                            .filter(|name| !name.starts_with('@'))
-                            .map(|name| format!("No match for argument: {name}")),
-                    );
+                let all = select(&[Installed, Missing, Pattern, Group, File]);
+                messages = self.run_dnf_transaction(manager, "remove", &all, options)?;
+                if messages.is_empty() {
+                    let line = |name| format!("No match for argument: {name}");
+                    messages.extend(select(&[Missing, Pattern, File]).into_iter().map(line));
                 }
-                messages.extend(removal_messages);
             }
             PackageState::Latest if options.only_upgrade => {
-                messages.extend(missing.iter().filter(|name| !present.contains(name)).map(
-                    |name| {
-                        format!(
-                            "Packages providing {name} not installed due to update_only specified"
-                        )
-                    },
-                ));
+                messages.extend(select(&[Missing]).iter().map(|name| {
+                    format!("Packages providing {name} not installed due to update_only specified")
+                }));
+                let upgradable = select(&[Installed, Pattern, Group, File]);
+                messages.extend(self.upgrade_dnf(manager, &upgradable, options)?);
             }
             PackageState::Present | PackageState::Latest => {
-                messages.extend(
-                    missing
-                        .iter()
-                        .filter(|name| name.starts_with('/') && name.ends_with(".rpm"))
-                        .map(|file| format!("Installed {file}")),
-                );
-                messages.extend(self.run_dnf_transaction(manager, "install", &missing, options)?);
+                let files = select(&[File]).into_iter().filter(|name| name.starts_with('/'));
+                messages.extend(files.map(|file| format!("Installed {file}")));
+                // This comes first, because a plan cannot preview the upgrade of a new group.
+                if wanted == PackageState::Latest {
+                    messages.extend(self.upgrade_dnf(manager, &select(&[Group]), options)?);
+                }
+                let new = select(&[Missing, Pattern, Group, File]);
+                messages.extend(self.run_dnf_transaction(manager, "install", &new, options)?);
+                if wanted == PackageState::Latest {
+                    let upgradable = select(&[Installed, Pattern]);
+                    messages.extend(self.upgrade_dnf(manager, &upgradable, options)?);
+                }
             }
         }
-        if wanted == PackageState::Latest {
-            messages.extend(self.upgrade_dnf(manager, &present, options)?);
+        for change in streams {
+            messages.insert(0, self.change_stream(change, options)?);
         }
         Ok(messages)
+    }
+
+    /// Returns the major version of the host's `dnf` command.
+    #[doc(hidden)]
+    pub fn dnf_major_version() -> u8 {
+        if is_dnf5() { 5 } else { 4 }
     }
 
     /// Upgrades installed packages; `*` means all.
@@ -174,45 +171,6 @@ impl Packages<'_> {
         options: &DnfOptions,
     ) -> Result<Vec<String>, ModuleError> {
         self.run_dnf_transaction(manager, "autoremove", &[], options)
-    }
-
-    /// Returns true if a package or capability is installed, or would be by this plan. Groups,
-    /// `.rpm` files and version comparisons that are not in the plan are treated as missing, so
-    /// that dnf resolves them.
-    pub(super) fn is_rpm_installed(
-        &mut self,
-        name: &str,
-        options: &DnfOptions,
-    ) -> Result<bool, ModuleError> {
-        // In rpm, a bare name matches a package of any architecture.
-        if FOREIGN_ARCHITECTURES.iter().any(|architecture| {
-            self.planned_version(&resource_name(name, architecture)).flatten().is_some()
-        }) {
-            return Ok(true);
-        }
-        if let Some(planned) = self.planned_version(name) {
-            return Ok(planned.is_some());
-        }
-        // Files, groups and version comparisons are better resolved by dnf than by rpm.
-        if name.starts_with('@') || name.ends_with(".rpm") || name.contains(['<', '>', '=']) {
-            return Ok(false);
-        }
-        let installed = self.query_rpm(&["-q", "--", name], options)?.success();
-        Ok(installed || self.query_rpm(&["-q", "--whatprovides", "--", name], options)?.success())
-    }
-
-    /// Returns true if a wildcard pattern or a minimum version, which `rpm -q` does not resolve,
-    /// refers to an installed package.
-    fn selects_installed_rpm(
-        &mut self,
-        name: &str,
-        options: &DnfOptions,
-    ) -> Result<bool, ModuleError> {
-        if name.starts_with('@') || name.contains('/') || !name.contains(['*', '?', '[', '>']) {
-            return Ok(false);
-        }
-        let pattern = name.split(['<', '>', '=']).next().unwrap_or(name).trim();
-        Ok(self.query_rpm(&["-qa", "--", pattern], options)?.success_text().is_some())
     }
 
     /// Runs a read-only `rpm` query with these arguments, in the install root of `options`.
@@ -277,41 +235,34 @@ impl Packages<'_> {
             return self.download_rpms(manager, verb, &names, &pending_rows, directory, options);
         }
         let before = self.installed_rpm_versions(&pending_rows, options)?;
-        let step = |row: &TransactionRow| PackageStep {
-            name: row.resource_name(),
-            before: before.get(&row.resource_name()).cloned(),
-            after: (row.action != Action::Delete).then(|| row.version.clone()),
-            unknown: false,
-            ..PackageStep::default()
-        };
-        let steps: Vec<PackageStep> = pending_rows.iter().map(step).collect();
-        self.require_reviewed(&steps)?;
-        self.record_package_changes_with_pins(&steps, &names);
+        let effects = before.apply(&pending_rows);
+        self.require_reviewed(&effects.steps)?;
+        self.record_package_changes_with_pins(&effects.steps, &names);
         self.record_rpm_origins(manager, &names, Some(&pending_rows), options);
-        if let Some(output) = self
-            .host
-            .run_mutating(&dnf_command(manager, verb, &names, options, &["-y"]).uninterruptible())?
-        {
-            let after = self.installed_rpm_versions(&pending_rows, options)?;
-            if !output.success() {
-                // Nothing changed: dnf checks signatures and files before it starts.
-                if after == before {
-                    steps.iter().for_each(|_| self.host.discard_last_change());
-                }
-                return Err(dnf_error(manager, &output, &names));
+        let command = dnf_command(manager, verb, &names, options, &["-y"]).uninterruptible();
+        let Some(output) = self.host.run_mutating(&command)? else {
+            self.plan_rpm_versions(&effects.after);
+            return Ok(effects.results);
+        };
+        let after = self.installed_rpm_versions(&pending_rows, options)?;
+        if !output.success() {
+            // Nothing changed: dnf checks signatures and files before it starts.
+            if after == before {
+                effects.steps.iter().for_each(|_| self.host.discard_last_change());
             }
-            let unconverged = pending_rows.iter().filter(|row| {
-                after.contains_key(&row.resource_name()) == (row.action == Action::Delete)
-            });
-            let unconverged: Vec<String> = unconverged.map(TransactionRow::resource_name).collect();
+            return Err(dnf_error(manager, &output, &names));
+        }
+        for state in [PackageState::Present, PackageState::Absent] {
+            let unconverged: Vec<String> = (pending_rows.iter())
+                .filter(|row| (row.action == Action::Delete) == (state == PackageState::Absent))
+                .filter(|row| !after.reflects(row, &before))
+                .map(TransactionRow::versioned_name)
+                .collect();
             if !unconverged.is_empty() {
-                return Err(not_converged_error(
-                    &unconverged,
-                    if verb == "install" { PackageState::Present } else { PackageState::Absent },
-                ));
+                return Err(not_converged_error(&unconverged, state));
             }
         }
-        Ok(result_lines(&pending_rows, &before))
+        Ok(effects.results)
     }
 
     /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan
@@ -333,8 +284,12 @@ impl Packages<'_> {
         })?;
         let rows = parse_transaction_table(&output.stdout_text());
         let dnf_output = output.stdout_text() + &output.stderr_text();
-        // With `--assumeno`, dnf exits with an error if there is anything to do.
-        if output.success() || !rows.is_empty() || dnf_output.contains("Operation aborted") {
+        // With `--assumeno`, dnf exits with an error if there is anything to do. It also does if
+        // none of the packages or groups to upgrade is installed.
+        let is_resolved = ["Operation aborted", " marked for upgrade."]
+            .iter()
+            .any(|message| dnf_output.contains(message));
+        if output.success() || !rows.is_empty() || is_resolved {
             return Ok(Some(rows));
         }
         let is_metadata_missing = manager == PackageManager::Dnf && has_no_cached_metadata();
@@ -373,35 +328,6 @@ impl Packages<'_> {
         self.host.query(&command(&["-C", &logs, &cache]))
     }
 
-    /// Returns true if an earlier task of the same plan would already have performed this step.
-    fn is_row_planned(&mut self, row: &TransactionRow) -> bool {
-        self.is_planned_at_version(
-            &row.resource_name(),
-            (row.action != Action::Delete).then_some(&row.version),
-        )
-    }
-
-    /// Returns the installed version of each package in a transaction, by resource name.
-    pub(super) fn installed_rpm_versions(
-        &mut self,
-        rows: &[TransactionRow],
-        options: &DnfOptions,
-    ) -> Result<HashMap<String, String>, ModuleError> {
-        let format = "%{NAME} %{ARCH} %|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}\\n";
-        let args = ["-q", "--qf", format, "--"]
-            .into_iter()
-            .chain(rows.iter().map(|row| row.name.as_str()));
-        let text = self.query_rpm(&args.collect::<Vec<_>>(), options)?.stdout_text();
-        let pair = |line: &str| {
-            // The line for a package that is not installed has more than three words.
-            let [name, architecture, version] = line.split(' ').collect::<Vec<_>>()[..] else {
-                return None;
-            };
-            Some((resource_name(name, architecture), version.to_owned()))
-        };
-        Ok(text.lines().filter_map(pair).collect())
-    }
-
     /// Downloads the packages of a transaction into `directory` (dnf's cache if empty) without
     /// installing them. Returns a `Downloaded: …` line for each that was not in `directory` yet.
     fn download_rpms(
@@ -419,6 +345,7 @@ impl Packages<'_> {
         };
         let wanted: Vec<&TransactionRow> = rows
             .iter()
+            .filter(|row| row.action != Action::Delete)
             .filter(|row| directory.is_empty() || !Path::new(directory).join(file(row)).exists())
             .collect();
         if wanted.is_empty() {
@@ -427,12 +354,7 @@ impl Packages<'_> {
         for row in &wanted {
             self.host.record_change(Change::new(Action::Create, "package file", file(row)));
         }
-        let option = if manager == PackageManager::Dnf && is_dnf5() {
-            "--setopt=destdir"
-        } else {
-            "--downloaddir"
-        };
-        let directory = (!directory.is_empty()).then(|| format!("{option}={directory}"));
+        let directory = (!directory.is_empty()).then(|| format!("--downloaddir={directory}"));
         let extra_args: Vec<&str> =
             ["-y", "--downloadonly"].into_iter().chain(directory.as_deref()).collect();
         match self.host.run_mutating(&dnf_command(manager, verb, names, options, &extra_args))? {
@@ -446,6 +368,11 @@ impl TransactionRow {
     /// Returns the package's name for plans and ledgers.
     fn resource_name(&self) -> String {
         resource_name(&self.name, &self.arch)
+    }
+
+    /// Returns the name of this version alone, for a package that has several.
+    fn versioned_name(&self) -> String {
+        resource_name(&format!("{}-{}", self.name, self.version), &self.arch)
     }
 
     /// Returns true if the package can be batched with those of other tasks, which are identified
@@ -479,9 +406,13 @@ pub(super) fn dnf_command(
         .into_iter()
         .chain(extra_args.iter().map(|word| (*word).to_owned()));
     let minimal = options.minimal.iter().filter(|_| verb == "upgrade-minimal").cloned();
-    let all = argv.chain(root).chain(options.flags.iter().cloned()).chain(minimal);
+    let mut all: Vec<String> =
+        argv.chain(root).chain(options.flags.iter().cloned()).chain(minimal).collect();
+    if manager == PackageManager::Dnf && is_dnf5() {
+        all = dnf5::translate_options(verb, all);
+    }
     let (subcommand_options, argv): (Vec<String>, Vec<String>) =
-        all.partition(|word| SUBCOMMAND_OPTIONS.iter().any(|option| word.starts_with(option)));
+        all.into_iter().partition(|word| SUBCOMMAND_OPTIONS.contains(&word.as_str()));
     // Without a name, `upgrade` applies to all packages.
     let names = names.iter().filter(|name| !(verb.starts_with("upgrade") && *name == "*")).cloned();
     Command {
@@ -505,42 +436,17 @@ fn lacks_fresh_cache(dnf_output: &str) -> bool {
         || dnf_output.lines().any(is_stale)
 }
 
-/// Returns true if a name, a versioned name or a package file's path refers to this package.
-fn refers_to(requested: &str, package: &str) -> bool {
-    let requested = requested.rsplit('/').next().unwrap_or(requested);
-    requested
-        .strip_prefix(package)
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', ' ', '.', '=', '<']))
-}
-
-/// Returns the `Installed: …` and `Removed: …` lines of the module's `results` for a transaction;
-/// `before` has the previous versions.
-fn result_lines(rows: &[TransactionRow], before: &HashMap<String, String>) -> Vec<String> {
-    let mut installed: Vec<String> = rows
-        .iter()
-        .filter(|row| row.action != Action::Delete)
-        .map(|row| format!("Installed: {}", row.full_name()))
-        .collect();
-    let removed = |row: &TransactionRow| {
-        let version = before.get(&row.resource_name())?;
-        Some(format!("Removed: {}-{version}.{}", row.name, row.arch))
-    };
-    let mut removed: Vec<String> = rows.iter().filter_map(removed).collect();
-    installed.sort();
-    removed.sort();
-    installed.append(&mut removed);
-    installed
-}
-
 /// Parses the transaction table that dnf and yum print before they prompt.
 fn parse_transaction_table(text: &str) -> Vec<TransactionRow> {
     let mut rows: Vec<TransactionRow> = Vec::new();
+    let mut replaced = Vec::new();
     let mut section = None;
     let mut row_cells: Vec<&str> = Vec::new();
     for line in text.lines() {
         if !line.starts_with(' ') {
             row_cells.clear();
-            let is_package_section = !line.contains(" Groups") && !line.contains("module profiles");
+            let is_package_section =
+                !line.to_lowercase().contains(" groups") && !line.contains("module profiles");
             let found = match line.split([' ', ':']).next().unwrap_or_default() {
                 "Installing" => Some((Action::Create, false)),
                 "Upgrading" | "Updating" | "Reinstalling" => Some((Action::Update, false)),
@@ -553,25 +459,43 @@ fn parse_transaction_table(text: &str) -> Vec<TransactionRow> {
         }
         let Some((action, is_downgrade)) = section else { continue };
         let words = line.split_whitespace().collect::<Vec<_>>();
-        if words.first() == Some(&"replacing") {
-            continue;
+        let row = |action, name: &str, arch: &str, version: &str| TransactionRow {
+            action,
+            is_downgrade: is_downgrade && action != Action::Delete,
+            name: name.into(),
+            arch: arch.into(),
+            // Only dnf 5 prints the default epoch.
+            version: version.trim_start_matches("0:").into(),
+        };
+        match words[..] {
+            ["replacing", package, version] => replaced.extend(
+                package
+                    .rsplit_once('.')
+                    .map(|(name, arch)| row(Action::Delete, name, arch, version)),
+            ),
+            // dnf 5 uses the table's columns.
+            ["replacing", name, arch, version, ..] => {
+                replaced.push(row(Action::Delete, name, arch, version))
+            }
+            _ if !line.starts_with("  ") => row_cells = words,
+            // After a long cell, the row continues on the next line.
+            _ if !row_cells.is_empty() => row_cells.extend(words),
+            _ => {}
         }
-        // After a long name, the row continues on the next line.
-        if !line.starts_with("  ") {
-            row_cells.clear();
-        }
-        row_cells.extend(words);
         if let [name, arch, version, ..] = row_cells[..] {
-            rows.push(TransactionRow {
-                action,
-                is_downgrade,
-                name: name.into(),
-                arch: arch.into(),
-                version: version.into(),
-            });
+            rows.push(row(action, name, arch, version));
             row_cells.clear();
         }
     }
+    // An upgrade implies the removal of its old version, and several packages may replace one.
+    let with_action = |action| rows.iter().filter(move |row| row.action == action);
+    let upgraded: HashSet<String> =
+        with_action(Action::Update).map(TransactionRow::resource_name).collect();
+    let mut removed: HashSet<String> =
+        with_action(Action::Delete).map(TransactionRow::full_name).collect();
+    replaced
+        .retain(|row| !upgraded.contains(&row.resource_name()) && removed.insert(row.full_name()));
+    rows.append(&mut replaced);
     rows
 }
 
@@ -638,8 +562,24 @@ mod tests {
                 "Create false a-package-with-quite-a-long-name-that-fills-its-line-32:1.0-1.x86_64",
                 "Create false three-1.0-1.noarch",
                 "Update true one-1.0-1.noarch",
-                "Delete false gone-1.0-1.noarch"
+                "Delete false gone-1.0-1.noarch",
+                "Delete false old-0.9-1.noarch"
             ]
+        );
+    }
+
+    #[test]
+    fn dnf5_tables_and_wrapped_rows() {
+        let text = "Upgrading:\n db x86_64 0:2-1 corp 1.0 KiB\n   replacing db x86_64 0:1-1 corp 1.0 KiB\n   \
+                    replacing old noarch 3:1-1 corp 1.0 KiB\nInstalling group/module packages:\n app noarch 1-1\n      \
+                    corp 6.0 k\nInstalling groups:\n C Development Tools\n\nTransaction Summary:\n Installing: 1 package\n";
+        let found: Vec<String> = parse_transaction_table(text)
+            .iter()
+            .map(|row| format!("{:?} {}", row.action, row.full_name()))
+            .collect();
+        assert_eq!(
+            found,
+            ["Update db-2-1.x86_64", "Create app-1-1.noarch", "Delete old-3:1-1.noarch"]
         );
     }
 
@@ -657,7 +597,7 @@ mod tests {
             &["-y", "--downloadonly"],
         )
         .command_line();
-        assert_eq!(line, "dnf -y --enablerepo=x install --downloadonly --allowerasing --best one");
+        assert_eq!(line, "dnf -y --enablerepo=x --best install --downloadonly --allowerasing one");
     }
 
     #[test]
@@ -687,6 +627,7 @@ mod tests {
             ("one-1.0", "one", true),
             ("one = 1.0", "one", true),
             ("/srv/one-1.0-1.noarch.rpm", "one", true),
+            ("one-libs", "one", false),
             ("oneself", "one", false),
             ("two", "one", false),
         ] {

@@ -3,7 +3,7 @@
 use crate::packages::package::State;
 use contract::{arguments, module};
 use host::Host;
-use host::packages::{DnfOptions, PackageManager, PackageManagerCli};
+use host::packages::{DnfOptions, PackageManager, Packages};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -17,7 +17,7 @@ arguments! {
         /// Change nothing and return a list as `results`: the `installed` or `available` packages,
         /// the packages with `updates`, the enabled `repos`, or the packages with a given name.
         list: Option<String>,
-        /// Additional repositories to enable for this task.
+        /// Additional repositories to enable for this task. Those that the host lacks are skipped.
         enablerepo: Option<Vec<String>>,
         /// Repositories to disable for this task.
         disablerepo: Option<Vec<String>>,
@@ -68,15 +68,16 @@ arguments! {
         sslverify: bool = true,
         /// If false, do not verify TLS certificates when a package is given as a URL (insecure).
         validate_certs: bool = true,
-        /// Accepted but ignored.
+        /// Accepted but ignored, as in Ansible: `repoquery` is part of dnf.
         install_repoquery: bool = true,
-        /// Accepted but ignored: the package manager that the host has is used.
+        /// The version of dnf that the task expects: `auto`, `dnf4` or `dnf5`. The host's `dnf`
+        /// command always runs, with a warning if it is another version.
         backend as "use_backend": Option<String>,
         /// The older name of `use_backend`.
         older as "use": Option<String>,
         /// An alternative configuration file.
         conf_file: Option<String>,
-        /// Accepted but ignored: dnf waits indefinitely for its lock.
+        /// Accepted but ignored, as in Ansible: dnf waits indefinitely for its lock.
         lock_timeout: u64 = 30,
     }
 }
@@ -92,18 +93,20 @@ module! {
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     validate_args(args)?;
     let manager = detect_manager(host)?;
-    let (names, options) = (args.name.as_deref().unwrap_or_default(), dnf_options(args));
+    check_backend(args, host);
+    let (names, mut options) = (args.name.as_deref().unwrap_or_default(), dnf_options(args));
     if args.list.is_some() {
         host.declare_nothing();
     }
     let mut packages = host.packages();
+    packages.drop_unknown_repositories(manager, &mut options)?;
     if let Some(list_query) = &args.list {
         return Ok(Outcome::new()
             .with("msg", "")
             .with("results", packages.list_dnf(manager, list_query, &options)?));
     }
     if args.update_cache {
-        packages.update_package_lists(&PackageManagerCli::new(manager, options.flags.clone()))?;
+        packages.update_dnf_lists(manager, &options)?;
         if names.is_empty() && !args.autoremove {
             return Ok(Outcome::new()
                 .with("msg", "Cache updated")
@@ -114,10 +117,16 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let state = args.state.unwrap_or(if args.autoremove { State::Absent } else { State::Present });
     let result_lines = match state {
         State::Latest if names.iter().any(|name| name == "*") => {
-            packages.upgrade_dnf(manager, names, &options)?
+            let (all, others): (Vec<String>, Vec<String>) =
+                names.iter().cloned().partition(|name| name == "*");
+            let mut lines = packages.upgrade_dnf(manager, &all, &options)?;
+            lines.extend(packages.converge_dnf(manager, &others, state.to_desired(), &options)?);
+            lines
         }
-        State::Absent if names.is_empty() && args.autoremove => {
-            packages.autoremove_dnf(manager, &options)?
+        State::Absent if args.autoremove => {
+            let mut lines = packages.converge_dnf(manager, names, state.to_desired(), &options)?;
+            lines.extend(packages.autoremove_dnf(manager, &options)?);
+            lines
         }
         _ => packages.converge_dnf(manager, names, state.to_desired(), &options)?,
     };
@@ -142,6 +151,21 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
             Err(ModuleError::failed(format!("parameters are mutually exclusive: {names}")))
         }
         None => Ok(()),
+    }
+}
+
+/// Warns if `use_backend` names another version of dnf than the host's.
+fn check_backend(args: &Args, host: &mut Host) {
+    let expected = match args.backend.as_deref().or(args.older.as_deref()) {
+        Some("dnf4" | "yum4") => 4,
+        Some("dnf5") => 5,
+        _ => return,
+    };
+    let actual = Packages::dnf_major_version();
+    if expected != actual {
+        host.warn(format!(
+            "`use_backend` asks for dnf {expected}, but the host's dnf {actual} is used"
+        ));
     }
 }
 

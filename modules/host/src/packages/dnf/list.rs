@@ -17,24 +17,10 @@ impl Packages<'_> {
         const FIELDS: [&str; 6] = ["name", "epoch", "version", "release", "arch", "repoid"];
         let to_strings =
             |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
-        if selector == "repos" {
-            let args = to_strings(&["--enabled"]);
-            let text = self
-                .run_dnf_query(manager, |extra_args| {
-                    dnf_command(
-                        manager,
-                        "repolist",
-                        &args,
-                        options,
-                        &[&["-q"], extra_args].concat(),
-                    )
-                })?
-                .stdout_text();
-            let names = text
-                .lines()
-                .filter(|line| !line.starts_with("repo id"))
-                .filter_map(|line| line.split_whitespace().next());
+        if matches!(selector, "repos" | "repositories") {
+            let names = self.dnf_repositories(manager, "--enabled", options)?;
             return Ok(names
+                .iter()
                 .map(|name| {
                     Value::map([("repoid", Value::str(name)), ("state", Value::str("enabled"))])
                 })

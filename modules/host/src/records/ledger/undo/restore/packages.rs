@@ -40,6 +40,19 @@ fn installed_version(facts: &Value, name: &str) -> Option<String> {
     Some(versions.iter().find(matches_architecture)?.get("version")?.to_string())
 }
 
+/// Returns true for an installed `name-version-release`, which is one of several versions of an RPM
+/// package.
+fn is_installed_rpm_version(facts: &Value, name: &str) -> bool {
+    let [release, version, name] = name.rsplitn(3, '-').collect::<Vec<_>>()[..] else {
+        return false;
+    };
+    let installed = facts.get("packages").and_then(|packages| packages.get(name)?.as_list());
+    installed.into_iter().flatten().any(|package| {
+        let text = |key: &str| package.get(key).and_then(Value::as_str);
+        text("version") == version.rsplit(':').next() && text("release") == Some(release)
+    })
+}
+
 impl PackagePlan {
     /// Decides which packages an undo step removes or returns to their previous versions. The plan
     /// is empty for steps that do not concern packages.
@@ -76,7 +89,7 @@ impl PackagePlan {
         for (name, package_history) in recorded {
             let version = installed_version(&facts, name);
             if is_removal {
-                if version.is_none() {
+                if version.is_none() && !is_installed_rpm_version(&facts, name) {
                     continue;
                 }
                 match require_removable(&request.protection, "package", name) {
