@@ -57,17 +57,36 @@ impl Host {
     /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a
     /// reload of firewalld.
     pub(crate) fn runtime_restore_commands(&mut self) -> Result<Vec<String>, ModuleError> {
-        let mut zones = |extra_options: &[&str]| -> Result<BTreeSet<ZoneEntry>, ModuleError> {
+        let mut zones = |extra_options: &[&str]| -> Result<String, ModuleError> {
             let argv = [&["firewall-cmd"], extra_options, &["--list-all-zones"]].concat();
-            Ok(parse_zone_entries(
-                &self
-                    .query(&Command::new(argv))?
-                    .require_success("cannot list firewalld's zones")?
-                    .stdout_text(),
-            ))
+            let output = self.query(&Command::new(argv))?;
+            Ok(output.require_success("cannot list firewalld's zones")?.stdout_text())
         };
-        Ok(restore_commands(&zones(&[])?, &zones(&["--permanent"])?))
+        let (runtime, permanent) = (zones(&[])?, zones(&["--permanent"])?);
+        let mut commands =
+            restore_commands(&parse_zone_entries(&runtime), &parse_zone_entries(&permanent));
+        commands.extend(interface_commands(&parse_zones(&runtime)));
+        Ok(commands)
     }
+}
+
+/// Returns the shell commands that bind interfaces exactly as in `zones`. A reload does not reset
+/// those bindings.
+fn interface_commands(zones: &[Zone]) -> Vec<String> {
+    let (mut commands, mut bound) = (Vec::new(), vec!["''".to_owned()]);
+    for zone in zones {
+        for interface in zone.values("interfaces") {
+            let (zone, interface) = (quoted(&zone.name), quoted(interface));
+            commands.push(format!("firewall-cmd --zone={zone} --change-interface={interface}"));
+            bound.push(interface);
+        }
+    }
+    commands.push(format!(
+        "for name in $(firewall-cmd --get-active-zones | sed -n 's/^ *interfaces: //p'); do \
+         case $name in {}) ;; *) firewall-cmd --remove-interface=\"$name\" ;; esac; done",
+        bound.join("|")
+    ));
+    commands
 }
 
 /// A firewalld zone, as `firewall-cmd` lists it.

@@ -5,6 +5,7 @@ use host::firewall::OpenPorts;
 use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::firewall::zones::INVALID_ZONE;
 use host::overlay::creators::HostObject;
+use host::services::systemd::Scope;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
@@ -43,7 +44,7 @@ arguments! {
         rich_rule: Option<String>,
         /// Source network to assign to the zone.
         source: Option<String>,
-        /// Interface to assign to the zone.
+        /// Interface to assign to the zone. It leaves its previous zone.
         interface: Option<String>,
         /// ICMP type to block.
         icmp_block: Option<String>,
@@ -59,7 +60,7 @@ arguments! {
         permanent: bool = false,
         /// With `permanent`, also change the runtime configuration.
         immediate: bool = false,
-        /// Allow changing the permanent configuration while firewalld is not running.
+        /// If firewalld is not running, skip the runtime change instead of failing.
         offline: bool = false,
         /// Seconds after which a runtime setting expires.
         timeout: u64 = 0,
@@ -84,7 +85,7 @@ module! {
         if task.get("target").is_some() {
             named.and(zone.updated())
         } else {
-            named.or(zone.only_if(settings.is_some()))
+            named.or(zone.only_if(settings.is_some() && task.is("state", &["present", "absent"])))
         }
     },
     doc: "Manages the services, ports, rules, sources and interfaces of firewalld zones, in the \
@@ -99,6 +100,11 @@ module! {
 /// The exit codes of a query for "no", and for a service, ICMP type or IP set that is not defined.
 const NOT_ENABLED_CODES: [i32; 4] = [1, 101, 107, 135];
 
+/// The exit code of `--get-zone-of-interface` for an interface without a zone.
+const NO_ZONE: i32 = 2;
+/// Edits the permanent configuration while firewalld is stopped.
+const OFFLINE_PROGRAM: &str = "firewall-offline-cmd";
+
 /// One setting of a zone. Its `kind` completes the options `--add-`, `--remove-` and `--query-`.
 struct ZoneSetting {
     kind: &'static str,
@@ -108,6 +114,11 @@ struct ZoneSetting {
 }
 
 impl ZoneSetting {
+    /// Returns the verb that adds the setting. `change` also takes an interface out of its zone.
+    fn add_verb(&self) -> &'static str {
+        if self.kind == "interface" { "change" } else { "add" }
+    }
+
     /// Returns the setting's name in plans.
     fn resource_name(&self, zone: Option<&str>) -> String {
         let value = self.value.as_ref().map(|value| format!(" {value}")).unwrap_or_default();
@@ -119,13 +130,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let settings = requested_settings(args)?;
     let running = host.has_program("firewall-cmd")
         && host.query(&Command::new(["firewall-cmd", "--state"]))?.success();
-    if !running && !args.offline {
-        return Err(match host.pending_creator(HostObject::Program("firewall-cmd")) {
-            Some(reason) => ModuleError::Unknown(format!("firewalld ({reason})")),
-            None => Failure::new("firewalld is not running on this host")
-                .hint("start firewalld first, or set `offline: true`")
-                .into(),
-        });
+    let wants_runtime = args.immediate || !args.permanent;
+    if !running {
+        require_offline_use(args, wants_runtime, host)?;
+    }
+    if settings.is_empty()
+        && args.target.is_none()
+        && matches!(args.state, State::Enabled | State::Disabled)
+    {
+        return Ok(Outcome::new().warn("this task has no effect; to create or remove a zone, set `state` to `present` or `absent`"));
+    }
+    if settings.is_empty() && running && wants_runtime {
+        host.warn(
+            "a change to a zone or its target takes effect only when firewalld reloads".into(),
+        );
     }
     let ports: Vec<OpenPorts> =
         args.port.iter().filter_map(|port| OpenPorts::parse(port, None).ok()).collect();
@@ -135,9 +153,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )),
         None => Outcome::new(),
     };
-    let program = if running { "firewall-cmd" } else { "firewall-offline-cmd" };
+    let program = if running { "firewall-cmd" } else { OFFLINE_PROGRAM };
     let permanent = args.permanent || !running;
-    let immediate = running && (args.immediate || !args.permanent);
+    let immediate = running && wants_runtime;
     let scopes = [(permanent, true), (immediate, false)];
     for is_permanent in
         scopes.into_iter().filter(|(wanted, _)| *wanted).map(|(_, is_permanent)| is_permanent)
@@ -157,7 +175,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
+/// Checks that the task can run while firewalld is stopped.
+fn require_offline_use(
+    args: &Args,
+    wants_runtime: bool,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    if wants_runtime && !host.is_live() {
+        // The host may have no systemd.
+        let unit = host.units(Scope::System).observe("firewalld.service");
+        if unit.is_ok_and(|unit| unit.is_running()) {
+            return Err(ModuleError::Unknown("firewalld (an earlier task starts it)".into()));
+        }
+    }
+    if wants_runtime && !args.offline {
+        return Err(match host.pending_creator(HostObject::Program("firewall-cmd")) {
+            Some(reason) => ModuleError::Unknown(format!("firewalld ({reason})")),
+            None => Failure::new("firewalld is not running on this host")
+                .hint("start firewalld first, or set `permanent: true` without `immediate`")
+                .into(),
+        });
+    }
+    if !host.has_program(OFFLINE_PROGRAM) {
+        return Err(host.missing_program_error(OFFLINE_PROGRAM, "install the package `firewalld`"));
+    }
+    Ok(())
+}
+
 /// The firewalld program and the options that all its calls share.
+#[derive(Clone, Copy)]
 struct FirewallCli<'a> {
     program: &'a str,
     use_permanent: bool,
@@ -176,13 +222,25 @@ impl FirewallCli<'_> {
             .chain(arguments.iter().cloned());
         Command::new(argv)
     }
+
+    /// Builds the command that applies `verb`, such as `add`, to a setting.
+    fn setting_command(&self, verb: &str, setting: &ZoneSetting) -> Command {
+        // The offline program's `--remove-service` is a legacy option that takes no zone.
+        let is_legacy =
+            (self.program, verb, setting.kind) == (OFFLINE_PROGRAM, "remove", "service");
+        let suffix = if is_legacy { "-from-zone" } else { "" };
+        let value = setting.value.as_ref().map(|value| format!("={value}")).unwrap_or_default();
+        self.command(&[format!("--{verb}-{}{suffix}{value}", setting.kind)])
+    }
+
+    /// Returns the commands with which an undo queries, adds and removes a setting.
+    fn undo_commands(&self, setting: &ZoneSetting) -> [Command; 3] {
+        ["query", setting.add_verb(), "remove"].map(|verb| self.setting_command(verb, setting))
+    }
+
     /// Returns which configuration the commands act on: `permanent` or `runtime`.
     fn config_name(&self) -> &'static str {
-        if self.use_permanent || self.program == "firewall-offline-cmd" {
-            "permanent"
-        } else {
-            "runtime"
-        }
+        if self.use_permanent || self.program == OFFLINE_PROGRAM { "permanent" } else { "runtime" }
     }
 }
 
@@ -198,14 +256,10 @@ fn converge_zone_setting(
     let should_enable =
         matches!(args.state, State::Enabled | State::Present) != zone_setting.inverted;
     let wanted = if should_enable { present_value.clone() } else { Value::Null };
-    let option_for = |verb: &str| match &zone_setting.value {
-        Some(value) => format!("--{verb}-{}={value}", zone_setting.kind),
-        None => format!("--{verb}-{}", zone_setting.kind),
-    };
     let name = zone_setting.resource_name(cli.zone);
     let setting = Setting { kind: "firewalld", name: &name, field: cli.config_name() };
-    let query_command = cli.command(&[option_for("query")]);
-    let observe = |host: &mut Host| {
+    let query_command = cli.setting_command("query", zone_setting);
+    let query = |host: &mut Host| -> Result<Value, ModuleError> {
         let mut output = host.query(&query_command)?;
         if let Some(zone) =
             cli.zone.filter(|_| output.code == INVALID_ZONE && cli.program == "firewall-cmd")
@@ -221,19 +275,58 @@ fn converge_zone_setting(
                 |output| NOT_ENABLED_CODES.contains(&output.code),
             )?;
         }
-        if output.success() != should_enable {
-            let commands = ["query", "add", "remove"].map(|verb| cli.command(&[option_for(verb)]));
-            host.before_flag_change(setting, !should_enable, commands);
-        }
         Ok(if output.success() { present_value.clone() } else { Value::Null })
     };
-    let build_commands = |_: &Value| {
-        let timeout_flag = (args.timeout > 0 && cli.config_name() == "runtime")
-            .then(|| format!("--timeout={}", args.timeout));
-        let verb = if wanted == Value::Null { "remove" } else { "add" };
-        vec![cli.command(&[vec![option_for(verb)], timeout_flag.into_iter().collect()].concat())]
+    if let Some(interface) = args.interface.as_deref().filter(|_| should_enable)
+        && host.read_setting(setting, query)? == Value::Null
+        && let Some(zone) = zone_of_interface(cli, interface, host)?
+    {
+        // The command below moves the interface in one step, so this only records that it leaves.
+        let name = zone_setting.resource_name(Some(&zone));
+        let commands = FirewallCli { zone: Some(&zone), ..*cli }.undo_commands(zone_setting);
+        host.before_flag_change(Setting { name: &name, ..setting }, true, commands);
+        host.record_batch(
+            (setting.kind, setting.field),
+            &[(name, present_value.clone(), Value::Null)],
+        );
+    }
+    let observe = |host: &mut Host| {
+        let current = query(host)?;
+        if current != wanted {
+            host.before_flag_change(setting, !should_enable, cli.undo_commands(zone_setting));
+        }
+        Ok(current)
     };
-    host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
+    let verb = if should_enable { zone_setting.add_verb() } else { "remove" };
+    let mut command = cli.setting_command(verb, zone_setting);
+    // firewall-cmd rejects a timeout for anything else.
+    let can_expire = verb == "add"
+        && cli.config_name() == "runtime"
+        && !matches!(zone_setting.kind, "source" | "icmp-block-inversion");
+    if can_expire && args.timeout > 0 {
+        command.argv.push(format!("--timeout={}", args.timeout));
+    }
+    host.converge_setting(setting, &wanted, observe, |_| vec![command]).map(|_| ())
+}
+
+/// Returns the zone that an interface is in, or would be in after the earlier tasks of a plan.
+fn zone_of_interface(
+    cli: &FirewallCli<'_>,
+    interface: &str,
+    host: &mut Host,
+) -> Result<Option<String>, ModuleError> {
+    let suffix = format!(" interface {interface} {}", cli.config_name());
+    let mut planned = host.planned_resources("firewalld");
+    planned.retain(|(key, _)| key.ends_with(&suffix));
+    if !planned.is_empty() {
+        let bound = planned.iter().find(|(_, state)| *state != Value::Null);
+        return Ok(bound.and_then(|(key, _)| key.strip_suffix(&suffix)).map(str::to_owned));
+    }
+    let option = format!("--get-zone-of-interface={interface}");
+    let output = host.query(&FirewallCli { zone: None, ..*cli }.command(&[option]))?;
+    let context = format!("cannot query firewalld for the zone of {interface}");
+    let output = host.require_answer_or_none(output, &context, |output| output.code == NO_ZONE)?;
+    Ok(output.success().then(|| output.stdout_text().trim().to_owned()))
 }
 
 /// Sets the zone's `target` or, if the task names neither a target nor a setting, creates or
@@ -250,8 +343,7 @@ fn converge_zone(
     else {
         return Ok(());
     };
-    let global_cli =
-        FirewallCli { zone: None, program: cli.program, use_permanent: cli.use_permanent };
+    let global_cli = FirewallCli { zone: None, ..*cli };
     if settings.is_empty() && args.target.is_none() {
         let present_value = Value::str("present");
         let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
@@ -283,8 +375,20 @@ fn converge_zone(
             "default"
         });
         let query_command = cli.command(&["--get-target".into()]);
-        let observe =
-            |host: &mut Host| Ok(Value::str(host.query(&query_command)?.stdout_text().trim()));
+        let observe = |host: &mut Host| {
+            let output = host.query(&query_command)?;
+            if output.code == INVALID_ZONE {
+                let planned = host.planned_state("firewalld zone", &format!("{zone} state"));
+                if planned.is_some_and(|state| state != Value::Null) {
+                    return Ok(Value::str(Target::Default.word()));
+                }
+            }
+            let context = format!("cannot read the target of the zone {zone}");
+            Ok(Value::str(match host.require_answer(output, &context)?.stdout_text().trim() {
+                "REJECT" => Target::Reject.word(),
+                target => target,
+            }))
+        };
         let build_commands = |_: &Value| vec![cli.command(&[format!("--set-target={wanted}")])];
         host.converge_setting(
             Setting { kind: "firewalld zone", name: zone, field: "target" },
@@ -355,20 +459,17 @@ fn requested_settings(args: &Args) -> Result<Vec<ZoneSetting>, ModuleError> {
             "absent and present state can only be used in zone level operations",
         ));
     }
-    if matches!(args.state, State::Present | State::Absent) && !args.permanent && !args.offline {
+    let changes_zone =
+        args.target.is_some() || matches!(args.state, State::Present | State::Absent);
+    if changes_zone && !args.permanent && !args.offline {
         return Err(Failure::new(
-            "zones can only be created and removed in firewalld's permanent configuration",
+            "zones and their targets can only be changed in firewalld's permanent configuration",
         )
         .hint("set `permanent: true`")
         .into());
     }
-    if matches!(args.state, State::Enabled | State::Disabled)
-        && settings.is_empty()
-        && args.target.is_none()
-    {
-        return Err(ModuleError::failed(
-            "zone operations need `state: present` or `state: absent`",
-        ));
+    if args.target.is_some() && args.zone.is_none() {
+        return Err(ModuleError::failed("`target` needs `zone`"));
     }
     Ok(settings)
 }
@@ -449,7 +550,8 @@ esac
         for file in ["runs", "open"] {
             std::fs::remove_file(harness.path(file)).unwrap();
         }
-        let mut args = json!({"port": "80/tcp", "state": "enabled", "permanent": true});
+        let mut args =
+            json!({"port": "80/tcp", "state": "enabled", "permanent": true, "immediate": true});
         assert_eq!(
             harness.expect_failure(&MODULE, args.clone()),
             "firewalld is not running on this host"

@@ -10,6 +10,7 @@ use protocol::choices;
 use protocol::model::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
+use std::collections::HashSet;
 
 choices! { pub enum State { Enabled = "enabled", Disabled = "disabled", Reloaded = "reloaded", Reset = "reset" } }
 choices! { pub enum Policy { Allow = "allow", Deny = "deny", Reject = "reject" } }
@@ -69,7 +70,8 @@ arguments! {
         interface_out ["if_out"]: Option<String>,
         /// Delete the rule instead of adding it.
         delete: bool = false,
-        /// Position at which to insert a new rule.
+        /// Position at which to insert a new rule. If ufw does not allow it for the rule's address
+        /// family, the closest allowed position is used.
         insert: Option<i64>,
         /// What `insert` is relative to. With `zero`, 1 is the first rule. With the other values, 0
         /// is the first or last IPv4 or IPv6 rule.
@@ -292,11 +294,15 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
                 &numbered.require_success("cannot read the firewall's rules")?.stdout_text(),
             )
         }
-        // ufw refuses a position past its last rule. Appending puts the rule as close to that
-        // position as it can be.
-        Some(insert) if !args.delete && host.is_live() => {
-            Some(insert).filter(|insert| *insert <= count_rules(host))
+        Some(insert) if insert < 1 && !args.delete => {
+            return Err(ModuleError::failed(format!(
+                "cannot insert a rule at position {insert}: the first position is 1"
+            )));
         }
+        insert => insert,
+    };
+    let insert = match insert {
+        Some(position) if !args.delete && host.is_live() => nearest_position(args, position, host)?,
         insert => insert,
     };
     let rule_argv = rule_arguments(&Args { insert, ..args.clone() }, rule);
@@ -350,21 +356,46 @@ fn rules_overlap(first: &str, second: &str) -> bool {
         })
 }
 
-/// Counts ufw's IPv4 and IPv6 rules. `ufw status` lists none while the firewall is inactive, so
-/// this reads the rule files.
-fn count_rules(host: &mut Host) -> i64 {
-    let mut count = 0;
-    for file in ["/etc/ufw/user.rules", "/etc/ufw/user6.rules"] {
-        // If the rules are stored elsewhere, let ufw validate the position.
-        let Ok(Some(rules)) = host.files().read(std::path::Path::new(file)) else {
-            return i64::MAX;
-        };
-        count += String::from_utf8_lossy(&rules)
-            .lines()
-            .filter(|line| line.starts_with("### tuple ###"))
-            .count() as i64;
-    }
-    count
+/// Returns the closest position that ufw accepts for the rule, or `None` to append it. ufw numbers
+/// IPv6 rules after IPv4 rules, and refuses a position outside the rule's own family.
+fn nearest_position(
+    args: &Args,
+    position: i64,
+    host: &mut Host,
+) -> Result<Option<i64>, ModuleError> {
+    // `ufw status` lists no rules while the firewall is inactive.
+    let mut count = |file: &str| -> Result<Option<i64>, ModuleError> {
+        let rules = host.files().read(file.as_ref())?;
+        Ok(rules.map(|rules| count_rules(&String::from_utf8_lossy(&rules))))
+    };
+    // If the rules are stored elsewhere, let ufw validate the position.
+    let (Some(ipv4), Some(ipv6)) = (count("/etc/ufw/user.rules")?, count("/etc/ufw/user6.rules")?)
+    else {
+        return Ok(Some(position));
+    };
+    let (first, last) = match [&args.from_ip, &args.to_ip].into_iter().find(|ip| *ip != "any") {
+        Some(address) if address.contains(':') => (ipv4 + 1, ipv4 + ipv6),
+        Some(_) => (1, ipv4),
+        None => (1, ipv4 + ipv6),
+    };
+    Ok(Some(position.max(first)).filter(|position| *position <= last))
+}
+
+/// Counts the numbered rules in one of ufw's files. An application's entries share a number.
+fn count_rules(text: &str) -> i64 {
+    let entries = text.lines().filter_map(|line| line.strip_prefix("### tuple ### "));
+    let rules = entries.map(|entry| {
+        let words: Vec<&str> =
+            entry.split(' ').filter(|word| !word.starts_with("comment=")).collect();
+        match words[..] {
+            [_, _, to_port, to, from_port, from, to_app, from_app, direction] => {
+                let or_port = |app, port| if app == "-" { port } else { app };
+                vec![or_port(to_app, to_port), to, or_port(from_app, from_port), from, direction]
+            }
+            _ => words,
+        }
+    });
+    rules.collect::<HashSet<_>>().len() as i64
 }
 
 /// Converts a relative `insert` into an absolute rule number, by the output of
@@ -401,7 +432,11 @@ fn rule_arguments(args: &Args, rule: Rule) -> Vec<String> {
         argv.extend(["insert".to_string(), position.to_string()]);
     }
     argv.push(rule.word().into());
-    argv.extend(args.direction.filter(|_| !args.route).map(|d| d.word().to_string()));
+    argv.extend(
+        args.direction
+            .filter(|_| !args.route || args.interface.is_some())
+            .map(|d| d.word().to_string()),
+    );
     for (direction, interface) in
         [("", &args.interface), ("in", &args.interface_in), ("out", &args.interface_out)]
     {
