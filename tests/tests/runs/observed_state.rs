@@ -2,6 +2,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod debian;
+mod dnf;
+mod firewalls;
+
 use serde_json::{Value, json};
 use tests::{Hosts, Program};
 
@@ -22,6 +26,21 @@ impl Site {
         std::fs::write(path.join("site.yaml"), playbook.to_string()).unwrap();
         let output = Program::engine(arguments.split(' '), path, path).run().expect_exit(exit_code);
         format!("{}{}", output.out, output.err)
+    }
+
+    /// Returns the planned changes, one per line.
+    fn changes(&self, tasks: &Value) -> String {
+        let output = self.run(tasks, "plan -i hosts.yaml --format json", 0);
+        // Warnings follow the document.
+        let plan: Value =
+            serde_json::Deserializer::from_str(&output).into_iter().next().unwrap().unwrap();
+        let tasks = plan["plays"][0]["tasks"].as_array().unwrap().iter();
+        let changes =
+            tasks.filter_map(|task| task["hosts"]["node-0"]["changes"].as_array()).flatten();
+        let line = |change: &Value| {
+            format!("{} {} {}\n", change["action"], change["name"], change["fields"])
+        };
+        changes.map(line).collect()
     }
 
     fn apply_saved_plan(&self, tasks: &Value) {

@@ -41,7 +41,8 @@ arguments! {
         purge: bool = false,
         /// The release to prefer when choosing versions.
         default_release ["default-release"]: Option<String>,
-        /// If true, also install recommended packages.
+        /// If true, also install recommended packages. Defaults to the host's setting, or to false
+        /// with `deb`.
         install_recommends ["install-recommends"]: Option<bool>,
         /// If true, allow unauthenticated packages, downgrades, changes to held packages and
         /// removal of essential packages (dangerous).

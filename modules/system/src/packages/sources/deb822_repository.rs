@@ -61,7 +61,7 @@ arguments! {
         include: Option<Vec<String>>,
         /// Packages to ignore in the repository.
         exclude: Option<Vec<String>>,
-        /// The permissions of the files.
+        /// The permissions of the sources file.
         mode: Mode = Mode::Bits(0o644),
         /// Accepted but ignored: no Python libraries are needed.
         install_python_debian: bool = false,
@@ -75,7 +75,7 @@ module! {
     traits: [owns_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         task.resources(Kind::File, "{name}")
-            .renamed(|name| format!("{SOURCES_DIR}/{}.sources", slug(name)))
+            .renamed(|name| sources_file(&new_slug(name)))
     },
     doc: "Manages an apt repository in deb822 format, along with its signing key. It does not \
           update the package lists; use `apt` with `update_cache` for that.",
@@ -89,22 +89,26 @@ const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
 const KEYRING_DIR: &str = "/etc/apt/keyrings";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let slug = slug(&args.name);
-    let dest = Path::new(SOURCES_DIR).join(format!("{slug}.sources"));
-    let dest_text = dest.display().to_string();
+    let slugs = slugs_in_use(&args.name, host)?;
+    let slug = slugs[0].clone();
+    let dest_text = sources_file(&slug);
+    let dest = PathBuf::from(&dest_text);
     if args.state == State::Absent {
-        let keys = [format!("{KEYRING_DIR}/{slug}.gpg"), format!("{KEYRING_DIR}/{slug}.asc")];
-        for path in std::iter::once(&dest_text).chain(&keys) {
+        let key = |slug: &str, extension: &str| format!("{KEYRING_DIR}/{slug}.{extension}");
+        for path in
+            slugs.iter().flat_map(|slug| [sources_file(slug), key(slug, "gpg"), key(slug, "asc")])
+        {
             host.files().converge(
-                Path::new(path),
+                Path::new(&path),
                 &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
             )?;
         }
-        let outcome = Outcome::new().with("dest", dest_text).with("key_filename", keys[0].as_str());
+        let outcome =
+            Outcome::new().with("dest", dest_text).with("key_filename", key(&slug, "gpg"));
         return Ok(outcome.with("repo", protocol::value::Value::Null));
     }
     let (signed_by, key_file) = match &args.signed_by {
-        Some(signed_by) => resolve_signed_by(args, signed_by, &slug, host)?,
+        Some(signed_by) => resolve_signed_by(signed_by, &slug, host)?,
         None => (None, None),
     };
     let text = render_sources_file(args, signed_by.as_deref())?;
@@ -124,8 +128,49 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.with_path_info(&dest, outcome)
 }
 
-/// Derives the base file name: lower case, with `-` for spaces and without special characters.
-fn slug(name: &str) -> String {
+fn sources_file(slug: &str) -> String {
+    format!("{SOURCES_DIR}/{slug}.sources")
+}
+
+/// Returns the base names of the repository's existing files, or else the name for a new file.
+/// Ansible has changed how it derives them, and a second file would list the repository twice.
+fn slugs_in_use(name: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    let candidates = [legacy_slug(name), name.replace(' ', "-"), lowercase_slug(name)];
+    let new = new_slug(name);
+    let mut found = Vec::new();
+    if candidates.iter().any(|slug| *slug != new) {
+        for slug in candidates.into_iter().filter(|slug| !slug.contains('/')) {
+            match host.files().stat(Path::new(&sources_file(&slug))) {
+                Ok(Some(_)) if !found.contains(&slug) => found.push(slug),
+                // An earlier command is unlikely to create the file under a former name.
+                Ok(_) | Err(ModuleError::Unknown(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+    }
+    Ok(if found.is_empty() { vec![new] } else { found })
+}
+
+/// Returns the base name for a new file: Ansible's, unless apt would ignore such a file.
+fn new_slug(name: &str) -> String {
+    if name.chars().all(|c| c.is_ascii_alphanumeric() || " ._-:".contains(c)) {
+        name.replace(' ', "-")
+    } else {
+        legacy_slug(name)
+    }
+}
+
+/// Returns the base name that older versions of Ansible chose.
+fn legacy_slug(name: &str) -> String {
+    let is_separator = |c: &char| *c == '_' || c.is_whitespace();
+    let mut letters: Vec<char> = name.to_lowercase().chars().collect();
+    letters.dedup_by(|next, previous| is_separator(next) && is_separator(previous));
+    let letters = letters.into_iter().map(|c| if is_separator(&c) { '-' } else { c });
+    letters.filter(|c| c.is_ascii_alphanumeric() || *c == '-').collect()
+}
+
+/// Returns the base name that older versions of `engine` chose.
+fn lowercase_slug(name: &str) -> String {
     let lower = name.to_lowercase().split_whitespace().collect::<Vec<_>>().join("-");
     lower.chars().filter(|c| c.is_alphanumeric() || "._-".contains(*c)).collect()
 }
@@ -133,7 +178,6 @@ fn slug(name: &str) -> String {
 /// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded
 /// into `/etc/apt/keyrings`; an armored block is inlined.
 fn resolve_signed_by(
-    args: &Args,
     signed_by: &str,
     slug: &str,
     host: &mut Host,
@@ -169,7 +213,8 @@ fn resolve_signed_by(
         &file,
         &DesiredPath {
             entry,
-            mode: Some(args.mode.clone()),
+            // apt verifies signatures as an unprivileged user.
+            mode: Some(Mode::Bits(0o644)),
             follow: true,
             ..DesiredPath::default()
         },
@@ -246,7 +291,7 @@ mod tests {
             render_sources_file(&args(given), Some("/usr/share/keyrings/x.gpg")).unwrap(),
             expected
         );
-        assert_eq!(slug("My repo"), "my-repo");
+        assert_eq!(["My repo_1.2", "../My _repo (1)"].map(new_slug), ["My-repo_1.2", "my-repo-1"]);
     }
 
     #[test]
@@ -255,7 +300,7 @@ mod tests {
         let given =
             "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
         let args = args(json!({"name": "key", "signed_by": given}));
-        let (signed_by, _) = resolve_signed_by(&args, given, "key", &mut harness.host).unwrap();
+        let (signed_by, _) = resolve_signed_by(given, "key", &mut harness.host).unwrap();
         let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";
         assert_eq!(render_sources_file(&args, signed_by.as_deref()).unwrap(), expected);
     }
@@ -266,8 +311,7 @@ mod tests {
         let url = format!("{}/key", server.url);
         let signed_by = url.replace("://", "://ann:hunter2@");
         let mut harness = ModuleHarness::new();
-        let result =
-            resolve_signed_by(&args(json!({"name": "a"})), &signed_by, "a", &mut harness.host);
+        let result = resolve_signed_by(&signed_by, "a", &mut harness.host);
         let Err(ModuleError::Failed(failure)) = result else { panic!("{result:?}") };
         assert_eq!(failure.message, format!("the content of {url} is not an OpenPGP key"));
     }

@@ -93,9 +93,11 @@ impl Packages<'_> {
         }
         let absolute = std::path::absolute(file).unwrap_or_else(|_| PathBuf::from(file));
         let args = ["install".to_string(), "--".into(), absolute.to_string_lossy().into_owned()];
+        // As in Ansible, the host's default does not apply to what a file recommends.
+        let install_recommends = options.install_recommends.or(Some(false));
         let output = self.run_apt_transaction(
             &args,
-            options,
+            &AptOptions { install_recommends, ..options.clone() },
             &[PackageSpec::parse(name)],
             &[format!("{name}={version}")],
             false,

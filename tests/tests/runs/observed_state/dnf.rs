@@ -1,0 +1,60 @@
+//! dnf on a host with a history.
+
+use super::Site;
+use serde_json::json;
+use tests::Hosts;
+use tests::hosts::Kind;
+
+fn start() -> (Hosts, Site) {
+    let hosts = Hosts::for_test_on(Kind::Dnf, 1, &[]);
+    hosts.sh(0, "dnf -q makecache");
+    let site = Site::new(&hosts);
+    (hosts, site)
+}
+
+fn installed(hosts: &Hosts, patterns: &str) -> String {
+    let command = format!("rpm -qa --qf '%{{NAME}}-%{{VERSION}}\\n' {patterns} | sort | xargs");
+    hosts.sh(0, &command).trim().to_owned()
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn patching_rotates_kernels_and_replaces_obsolete_packages() {
+    let (hosts, site) = start();
+    let tasks = json!([
+        {"dnf": {"name": ["*", "lib"], "state": "latest", "exclude": "ssl-*"}},
+        {"dnf": {"name": ["kernel-1", "kernel-2", "db"], "state": "absent"}},
+    ]);
+    insta::assert_snapshot!(site.changes(&tasks));
+    site.assert_converges(tasks);
+    assert_eq!(
+        installed(&hosts, "kernel db legacy lib modern"),
+        "kernel-3 kernel-4 lib-1 modern-2"
+    );
+
+    site.apply_saved_plan(&json!([{"dnf": {"name": "kernel-2"}}]));
+    assert_eq!(installed(&hosts, "kernel"), "kernel-2 kernel-3 kernel-4");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn names_mean_what_they_mean_to_dnf() {
+    let (hosts, site) = start();
+    site.assert_converges(json!([
+        {"dnf": {"name": ["db >= 1", "database", "ssl-libs > 1"]}},
+        {"dnf": {"name": "curl", "allowerasing": true, "enablerepo": "crb,corp"}},
+    ]));
+    assert_eq!(installed(&hosts, "db ssl-libs 'curl*'"), "curl-1 db-1 ssl-libs-2");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_removed_stream_makes_way_for_another() {
+    let (hosts, site) = start();
+    hosts.sh(0, "dnf -qy install @node:18");
+    site.assert_converges(json!([
+        {"dnf": {"name": "@node:18", "state": "absent"}},
+        {"dnf": {"name": "@node:20"}},
+    ]));
+    assert_eq!(installed(&hosts, "node"), "node-20");
+}
