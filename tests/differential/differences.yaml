@@ -1,4 +1,5 @@
 # Known differences between ansible-core and engine in the tables of `modules/`, with their reasons.
+# An entry lists the keys that differ. README.md describes its fields.
 - module: "*"
   keys: ["*.exception"]
   reason: A failure's Python traceback; engine has no Python.
@@ -20,11 +21,6 @@
   keys: ["check.*"]
   only: engine
   reason: A plan predicts values that ansible-core's check mode omits.
-- module: "*"
-  keys: ["*"]
-  failing: true
-  only: engine
-  reason: A failed result includes the values gathered before the failure.
 - module: "*"
   keys: ["*.warnings*"]
   only: ansible
@@ -57,19 +53,17 @@
   keys: ["*.msg"]
   only: ansible
   reason: ansible-core repeats apt's output as `msg` after an upgrade.
-- module: "apt_key"
-  keys: ["*"]
-  reason: ansible-core's module needs gnupg and apt-key, which fail on the hosts; engine reads the keys itself and names them by fingerprint.
 - module: "*"
   keys: ["*.gid", "*.group", "*.mode", "*.owner", "*.size", "*.state", "*.uid"]
   only: engine
   reason: engine returns the file's attributes even if ansible-core returns none.
 - module: "package"
   keys: ["*.stdout*", "*.stderr*", "*.cache_update_time", "*.cache_updated"]
-  reason: The same as for `apt`, which this module calls.
+  reason: apt's output includes sizes and times; ansible-core fetches package lists through Python.
 - module: "apt"
   case: 22
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine also accepts the path of a .deb as a name, as apt-get does; ansible-core requires `deb`.
 - module: "apt"
   case: 23
@@ -135,7 +129,8 @@
   only: ansible
   reason: The output of the programs that create and resize file systems.
 - module: "community.general.modprobe"
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: The hosts have no kernel modules and no /proc/modules, without which Ansible fails.
 - module: "community.general.pamd"
   keys: ["host"]
@@ -152,7 +147,8 @@
   reason: engine always returns the requested actions; ansible-core omits them if only the formatting changes.
 - module: "community.general.xml"
   case: 25
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine accepts prefixes from `namespaces` in child names, which Ansible rejects.
 - module: "community.general.xml"
   case: 27
@@ -174,11 +170,13 @@
   reason: A plan reports the key's future comment; Ansible's check mode reports the current comment.
 - module: "community.crypto.openssh_keypair"
   case: 1
-  keys: ["second.*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: Ansible cannot reread a key that it has made readable by others; engine can.
 - module: "community.crypto.openssh_keypair"
   case: 12
-  keys: ["second.*", "host"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: Ansible gives the new key the mode of the replaced file, and then refuses to read it; engine restricts the mode.
 - module: "community.crypto.openssh_keypair"
   case: 16
@@ -223,15 +221,17 @@
   reason: ansible-core reports no change after switching to another directory at the same revision.
 - module: "subversion"
   case: 11
-  keys: ["first.*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: ansible-core treats files that existed before `in_place` as modifications to the working copy.
 - module: "subversion"
   case: 12
-  keys: ["first.*"]
+  keys: ["first.changed"]
   reason: ansible-core reports no change although it turned the directory into a working copy.
 - module: "subversion"
   case: 16
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: ansible-core does not recognise its own working copy in a directory with an @ in its name.
 - module: "wait_for_connection"
   keys: ["check.skipped"]
@@ -239,7 +239,8 @@
   reason: A plan has connected already.
 - module: "yum_repository"
   case: 13
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core checks `failovermethod`, which dnf ignores; engine writes it as it is.
 - module: "yum_repository"
   case: 15
@@ -270,7 +271,7 @@
   reason: ansible-core names its temporary file.
 - module: "dnf"
   case: 56
-  keys: ["second.*"]
+  keys: ["second.changed", "second.msg", "second.results*"]
   reason: engine downloads a package to a directory once; ansible-core reports a download on every run.
 - module: "*"
   keys: ["*.changed"]
@@ -351,7 +352,8 @@
   reason: systemd lists these values in a different order each time.
 - module: "service"
   case: 11
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: engine
   reason: engine fails if a service exits immediately after starting; ansible-core reports it as running.
 - module: "lineinfile"
   keys: ["check.*", "*.found", "*.msg"]
@@ -407,7 +409,8 @@
   reason: engine reports a host as rebooted only once it is reachable again.
 - module: "reboot"
   case: 11
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine accepts the older names of these arguments, which ansible-core rejects.
 - module: "user"
   keys: ["*.stderr*", "*.stdout*"]
@@ -421,7 +424,8 @@
   reason: Keys are random, and their comment names the tool that generated them.
 - module: "user"
   case: 27
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "user"
   case: 29
@@ -437,7 +441,8 @@
   reason: A plan detects missing directories; ansible-core's check mode does not.
 - module: "file"
   case: 31
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine creates the symlink's target; ansible-core fails to touch a missing target.
 - module: "file"
   case: 35
@@ -500,7 +505,8 @@
   reason: engine has examined one more file when it reaches the limit.
 - module: "find"
   case: 36
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: engine
   reason: ansible-core finds nothing for an invalid expression; engine reports the error.
 - module: "cron"
   case: 31
@@ -516,7 +522,8 @@
   reason: engine does not return passwords.
 - module: "debconf"
   case: 14
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core fails to write a number.
 - module: "get_url"
   keys: ["check.msg"]
@@ -527,19 +534,20 @@
   reason: An unchanged file is not read again.
 - module: "get_url"
   case: 18
-  keys: ["*"]
+  keys: ["*.checksum_*", "*.md5sum", "host"]
   reason: The server echoes header names as received; engine sends them as written.
 - module: "get_url"
   case: 26
-  keys: ["*"]
-  reason: The same.
+  keys: ["*.checksum_*", "*.md5sum", "host"]
+  reason: The server echoes header names as received; engine sends them as written.
 - module: "git"
   case: 12
   keys: ["first.msg"]
   reason: engine reports what it discarded as changes.
 - module: "group"
   case: 9
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "group"
   case: 17
@@ -547,25 +555,29 @@
   reason: A plan checks the existing GIDs.
 - module: "group"
   case: 20
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "group"
   case: 21
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core needs the libuser tools for `local`; engine always writes the host's local files.
 - module: "s*"
   keys: ["*.status.ExecReload*"]
   reason: The time of the service's reload.
 - module: "systemd"
   case: 16
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: engine
   reason: engine fails if a service exits immediately after starting; ansible-core reports it as running.
 - module: "hostname"
   keys: ["check.*"]
   reason: A plan reports the host's future names, and detects invalid names.
 - module: "hostname"
   case: 4
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine always sets the name the same way, regardless of `use`; ansible-core's generic strategy cannot set it.
 - module: "hostname"
   case: 5
@@ -580,7 +592,8 @@
   reason: Rewriting another group's file gives it the writer's group; ansible-core also removes read access for others.
 - module: "stat"
   case: 15
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: A path below a regular file does not exist.
 - module: "template"
   case: 16
@@ -605,7 +618,7 @@
   keys: ["*.extract_results*", "*.handler"]
   reason: engine extracts archives itself, and returns their format.
 - module: "unarchive"
-  keys: ["check.*", "*.failed"]
+  keys: ["check.*"]
   reason: A plan reports what would be extracted; ansible-core's check mode skips tar archives.
 - module: "unarchive"
   case: 9
@@ -613,7 +626,8 @@
   reason: ansible-core extracts on every run, even if nothing is newer.
 - module: "iptables"
   case: 39
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: With `chain_management`, engine creates a rule's chain; ansible-core does so only if no rule is given.
 - module: "iptables"
   case: 41
@@ -641,7 +655,7 @@
   reason: A plan detects missing directories; ansible-core's check mode does not.
 - module: "known_hosts"
   case: 12
-  keys: ["*"]
+  keys: ["host", "*.mode", "*.size", "*.state"]
   reason: engine writes to the symlink's target; ansible-core replaces the symlink with a file.
 - module: "uri"
   case: 25
@@ -649,7 +663,8 @@
   reason: A connection failure is reported with the operating system's error message.
 - module: "uri"
   case: 48
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: engine
   reason: engine does not return the response if it cannot save it.
 - module: "community.crypto.x509_certificate"
   keys: ["*.notAfter", "*.notBefore", "*.serial_number", "*.certificate"]
@@ -664,10 +679,6 @@
 - module: "script"
   keys: ["*.stdout*", "*.stderr*", "*.cmd"]
   reason: ansible-core uses a terminal, which adds carriage returns and a message that the connection was closed.
-- module: "shell"
-  case: 9
-  keys: ["*"]
-  reason: ansible-core fails if a program's output is not UTF-8; engine returns what it can decode.
 - module: "tempfile"
   keys: ["check.*", "*.path"]
   reason: Names are random, and a plan reports that a path will be created.
@@ -687,11 +698,12 @@
   keys: ["*.warnings*"]
   reason: engine warns about missing containers.
 - module: "community.docker.docker_container"
-  keys: ["after.*"]
+  keys: ["after.*.mount*"]
   reason: Mount names differ between hosts.
 - module: "community.docker.docker_container"
   case: 25
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: With `image_label_mismatch`, engine also rejects labels inherited from the image when it creates the container.
 - module: "community.docker.docker_container"
   case: 49
@@ -763,10 +775,11 @@
 - module: "systemd"
   keys: ["*.status*"]
   case: 23
-  reason: The same.
+  reason: A global user unit has no running instance; ansible-core returns the system manager's status for an unknown unit.
 - module: "community.crypto.x509_certificate"
   case: 2
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: engine rejects a CSR for a different private key; ansible-core regenerates the certificate on every run.
 - module: "community.mysql.mysql_db"
   case: 22
@@ -781,11 +794,12 @@
   reason: engine reports the password as set, even though it already exists for another host.
 - module: "community.mysql.mysql_user"
   case: 15
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core writes this statement in MySQL syntax, which MariaDB rejects.
 - module: "community.mysql.mysql_user"
   case: 27
-  keys: ["*"]
+  keys: ["*.changed"]
   reason: ansible-core creates the user but reports no change.
 - module: "community.mysql.mysql_user"
   case: 29
@@ -814,7 +828,8 @@
   reason: ansible-core treats labels from a file as a difference, and recreates the container on every run.
 - module: "containers.podman.podman_container"
   case: 13
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core fails on the documented form of this argument.
 - module: "containers.podman.podman_container"
   case: 22
@@ -822,15 +837,18 @@
   reason: An anonymous volume has a random name.
 - module: "containers.podman.podman_container"
   case: 49
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: ansible-core writes a quadlet without an image, which systemd cannot use.
 - module: "containers.podman.podman_pod"
   case: 3
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core recreates the pod although nothing differs, and then fails because its ID file exists.
 - module: "containers.podman.podman_pod"
   case: 5
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core fails on the documented form of this argument.
 - module: "containers.podman.podman_pod"
   case: 7
@@ -838,7 +856,8 @@
   reason: ansible-core recreates the pod although nothing differs.
 - module: "containers.podman.podman_pod"
   case: 8
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core fails on the documented form of this argument.
 - module: "containers.podman.podman_pod"
   case: 12
@@ -862,14 +881,15 @@
 - module: "community.general.gem"
   case: 17
   keys: ["second.changed", "host"]
-  reason: The same.
+  reason: ansible-core reports that it installed the latest version, but runs nothing.
 - module: "community.general.gem"
   case: 18
   keys: ["host"]
   reason: "`--executable` is an abbreviation of `--executables`."
 - module: "community.general.gem"
   case: 19
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: ansible-core removes the version and then fails, because another version is still installed.
 - module: "community.general.gem"
   case: 20
@@ -881,16 +901,19 @@
   reason: Progress messages.
 - module: "community.general.nmcli"
   case: 1
-  keys: ["first.*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: ansible-core activates a new connection itself, for which the hosts have no device; NetworkManager does so if a device exists.
 - module: "community.general.nmcli"
   case: 2
-  keys: ["first.*"]
-  reason: The same.
+  keys: ["*.failed"]
+  fails: ansible
+  reason: ansible-core activates a new connection itself, for which the hosts have no device; NetworkManager does so if a device exists.
 - module: "community.general.nmcli"
   case: 3
-  keys: ["first.*"]
-  reason: The same.
+  keys: ["*.failed"]
+  fails: ansible
+  reason: ansible-core activates a new connection itself, for which the hosts have no device; NetworkManager does so if a device exists.
 - module: "community.general.nmcli"
   keys: ["second.changed"]
   reason: ansible-core finds differences where there are none, and changes the connection each time.
@@ -899,7 +922,8 @@
   reason: Each tool reports its own commands, and ansible-core also their output.
 - module: "community.general.flatpak_remote"
   case: 7
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: engine requires a URL for a new remote; ansible-core lets Flatpak use the working directory.
 - module: "community.postgresql.postgresql_db"
   case: 30
@@ -944,7 +968,8 @@
   reason: engine reverts a line that the kernel rejected, so that the next run retries it.
 - module: "community.general.deploy_helper"
   case: 9
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine supports keeping zero old releases; ansible-core rejects that.
 - module: "community.general.deploy_helper"
   case: 13
@@ -959,7 +984,8 @@
   reason: Checks enabled after the server stay paused, as HAProxy's state shows; engine enables them before the server.
 - module: "community.general.lvg"
   case: 8
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine resets the UUIDs of the group's current devices; ansible-core also requires their names.
 - module: "community.general.lvg"
   keys: ["after.*/root/*"]
@@ -1110,14 +1136,16 @@
   reason: engine returns bytes in the server's format, ansible-core as a list of strings.
 - module: "community.postgresql.postgresql_query"
   case: 6
-  keys: ["first.*", "second.*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: ansible-core writes the row, and then fails to return a statement that it sent in another encoding.
 - module: "community.mysql.mysql_query"
   keys: ["*.executed_queries.*"]
   reason: A quote within a string is doubled, which is valid in every server mode.
 - module: "community.mysql.mysql_query"
   case: 2
-  keys: ["first.*", "second.*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: ansible-core fails to return decimal numbers.
 - module: "community.postgresql.postgresql_ping"
   keys: ["*.conn_err_msg"]
@@ -1163,7 +1191,8 @@
   reason: engine moves an extension into the schema that the task names; Ansible leaves it where it is.
 - module: "community.postgresql.postgresql_ext"
   case: 12
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: An extension that is unavailable on the server is treated as absent; Ansible fails.
 - module: "community.general.locale_gen"
   keys: ["*.mechanism", "*.name*", "*.ubuntu_mode"]
@@ -1203,22 +1232,26 @@
 - module: "copy"
   table: links
   case: 2
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: In a directory such as /tmp, engine replaces a symlink that it may not follow with the file; ansible-core fails.
 - module: "file"
   table: links
   case: 3
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: Like the kernel, engine does not follow other users' symlinks in a directory such as /tmp; ansible-core sets the target's mode.
 - module: "file"
   table: links
   case: 4
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: Like the kernel, engine does not follow other users' symlinks in a directory such as /tmp; ansible-core changes the target's owner.
 - module: "community.general.ini_file"
   table: links
   case: 9
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: engine refuses to read a symlink that it may not follow; Ansible treats it as a missing file.
 - module: "lineinfile"
   table: links
@@ -1248,17 +1281,20 @@
 - module: "file"
   table: links
   case: 57
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: ansible-core resolves a relative link's target in the wrong directory.
 - module: "file"
   table: links
   case: 58
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine hard-links the file; ansible-core hard-links the symlink, then fails on the next run and leaves a temporary file.
 - module: "file"
   table: links
   case: 60
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine also creates the symlink's target directory.
 - module: "file"
   table: links
@@ -1272,17 +1308,19 @@
   reason: For a file with an ACL, engine preserves the group's permissions, but not the ACL.
 - module: "ansible.posix.authorized_key"
   table: links
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: Ansible reads and writes the target of a user's symlink in their home, which exposes root-only files to them; engine refuses.
 - module: "user"
   table: links
   case: 71
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: engine generates no keys if a user's symlink in their home points to a path that they do not own.
 - module: "known_hosts"
   table: links
   case: 73
-  keys: ["*"]
+  keys: ["host", "*.mode", "*.size", "*.state"]
   reason: engine writes to the symlink's target; ansible-core replaces the symlink with a file.
 - module: "ansible.posix.acl"
   table: links
@@ -1292,12 +1330,14 @@
 - module: "community.crypto.openssh_keypair"
   table: links
   case: 79
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine creates the key at a dangling symlink's target; Ansible fails.
 - module: "community.general.archive"
   table: links
   case: 80
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: Ansible fails on an existing file that is not yet an archive.
 - module: "community.general.pam_limits"
   table: links
@@ -1350,7 +1390,8 @@
 - module: "sysvinit"
   table: users
   case: 54
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: engine
   reason: engine reports the failure of `update-rc.d`; ansible-core ignores it.
 - module: "lineinfile"
   table: users
@@ -1435,14 +1476,14 @@
 - module: "community.crypto.x509_crl"
   case: 14
   keys: ["second.changed", "second.backup_file", "host"]
-  reason: The regenerated request is byte-identical, because RSA signatures are deterministic.
+  reason: The regenerated CRL is byte-identical, because RSA signatures are deterministic.
 - module: "community.crypto.x509_crl"
   case: 17
   keys: ["host"]
   reason: The creation time.
 - module: "community.crypto.x509_crl"
   case: 27
-  keys: ["*"]
+  keys: ["*.digest", "*.format", "*issuer*", "*_update", "*.revoked_certificates*", "*.crl", "*.privatekey"]
   only: ansible
   reason: Ansible reports a removed CRL like an empty CRL.
 - module: "community.crypto.x509_crl"
@@ -1451,14 +1492,16 @@
   reason: Ansible returns nothing for an empty CRL.
 - module: "community.crypto.x509_certificate_convert"
   case: 7
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: Ansible wraps a private key in certificate markers; engine rejects input that is not a certificate.
 
 # Databases.
 - module: "community.mysql.mysql_variables"
   table: users-databases
   case: 8
-  keys: ["*"]
+  keys: ["*.failed"]
+  fails: ansible
   reason: engine needs no database to read a variable; Ansible needs the server's system database.
 - module: "community.mysql.mysql_db"
   table: users-databases
@@ -1474,7 +1517,8 @@
 - module: "community.docker.docker_image_build"
   table: users-docker
   case: 29
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: Ansible needs the buildx plugin; engine calls Docker directly.
 
 # Modules that run programs on the host.
@@ -1484,7 +1528,8 @@
   reason: engine runs `make` by name, and its plan reports that it will run.
 - module: "community.general.composer"
   table: users-programs
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: Ansible runs composer through PHP, which the hosts do not have.
 - module: "community.general.gem"
   table: users-programs
@@ -1497,7 +1542,8 @@
 - module: "community.general.htpasswd"
   table: users-programs
   case: 13
-  keys: ["*"]
+  keys: ["*.failed", "host"]
+  fails: ansible
   reason: engine preserves lines that are not password entries; Ansible rejects them.
 - module: "community.general.haproxy"
   table: users-programs
@@ -1505,11 +1551,13 @@
   reason: Ansible has no check mode.
 - module: "containers.podman.podman_*"
   table: users-programs
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: Podman does not work for this user, which Ansible reports only in info modules.
 - module: "cron"
   case: 26
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: engine rejects a two-line job, because cron would read the second line as a separate entry.
 - module: "lineinfile"
   case: 42
@@ -1517,7 +1565,8 @@
   reason: engine uses the file's existing line endings.
 - module: "blockinfile"
   case: 39
-  keys: ["*"]
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
   reason: engine rejects identical markers; ansible-core adds the block again on every run.
 - module: "known_hosts"
   case: 15

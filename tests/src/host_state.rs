@@ -1,5 +1,5 @@
-//! Snapshots of a host's state: every file's path, owner, mode, modification time and content, and
-//! every unit's state.
+//! Snapshots of a host's state: every file's path, owner, mode, modification time, content and
+//! extended attributes, and every unit's state.
 
 use crate::Hosts;
 use sha2::{Digest, Sha256};
@@ -11,10 +11,16 @@ use std::path::Path;
 const COMPARED_DIRECTORIES: [&str; 8] =
     ["etc", "usr/local", "home", "root", "opt", "srv", "var/lib", "var/spool"];
 
-/// Directories that a host updates by itself: random seeds, clocks, timer stamps and sudo's lecture
-/// status.
-const SELF_UPDATING_PATHS: [&str; 4] =
-    ["var/lib/systemd", "var/lib/private", "var/lib/sudo", "var/lib/dhcp"];
+/// Directories that a host updates by itself: random seeds, clocks, timer stamps, sudo's lecture
+/// status and the directory's caches.
+const SELF_UPDATING_PATHS: [&str; 6] = [
+    "var/lib/systemd",
+    "var/lib/private",
+    "var/lib/sudo",
+    "var/lib/dhcp",
+    "var/lib/sss",
+    "var/lib/ldap",
+];
 
 /// The files with which the harness connects an outbound-only host to the bus. They differ by host.
 const BUS_AGENT_PATHS: [&str; 2] = ["opt/engine-bus", "etc/systemd/system/engine-agent.service"];
@@ -118,12 +124,13 @@ fn walk(root: &Path, path: &Path, excluded: &[&str], entries: &mut BTreeMap<Stri
         String::new()
     };
     let row = format!(
-        "{:o} {}:{} {}.{:09} {content}",
+        "{:o} {}:{} {}.{:09} {content}{}",
         meta.mode(),
         meta.uid(),
         meta.gid(),
         meta.mtime(),
-        meta.mtime_nsec()
+        meta.mtime_nsec(),
+        extended_attributes(&full)
     );
     entries.insert(format!("/{}", path.display()), row);
     if meta.is_dir() {
@@ -132,6 +139,26 @@ fn walk(root: &Path, path: &Path, excluded: &[&str], entries: &mut BTreeMap<Stri
             walk(root, &path.join(name), excluded, entries);
         }
     }
+}
+
+/// Returns ` NAME=HEX` for each extended attribute. These include ACLs, capabilities and labels.
+fn extended_attributes(path: &Path) -> String {
+    // A file may vanish, or its file system may not support attributes.
+    let read = |call: &dyn Fn(&mut [u8]) -> rustix::io::Result<usize>| {
+        let mut buffer = vec![0; call(&mut []).unwrap_or(0)];
+        let length = if buffer.is_empty() { 0 } else { call(&mut buffer).unwrap_or(0) };
+        buffer.truncate(length);
+        buffer
+    };
+    let names = read(&|buffer| rustix::fs::llistxattr(path, buffer));
+    let names = String::from_utf8_lossy(&names);
+    let mut names: Vec<&str> = names.split_terminator('\0').collect();
+    names.sort_unstable();
+    let attribute = |name: &str| {
+        let value = read(&|buffer| rustix::fs::lgetxattr(path, name, buffer));
+        format!(" {name}={}", value.iter().map(|byte| format!("{byte:02x}")).collect::<String>())
+    };
+    names.into_iter().map(attribute).collect()
 }
 
 #[cfg(test)]

@@ -4,6 +4,12 @@ use crate::Failure;
 use ::tests::program::repository_root;
 use serde::Deserialize;
 
+/// Rules out placeholders such as "The same".
+const MIN_REASON_WORDS: usize = 3;
+/// Only a pattern for a whole result, or for the whole final state, matches one of these. Check mode
+/// is exempt, because many of Ansible's modules have none.
+const ARBITRARY_KEYS: [&str; 3] = ["first.\0", "second.\0", "after.\0"];
+
 /// One difference, or several of the same kind.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -22,6 +28,8 @@ struct Difference {
     failing: bool,
     /// Applies only to values that this program returns and the other does not.
     only: Option<OnlyIn>,
+    /// Applies only to cases in which this program fails and the other does not.
+    fails: Option<OnlyIn>,
     reason: String,
     #[serde(skip)]
     used: bool,
@@ -46,6 +54,8 @@ pub(crate) struct Location<'a> {
     pub(crate) failing: bool,
     /// Set if only one program returns the value.
     pub(crate) only: Option<OnlyIn>,
+    /// Set if only one program fails in the case.
+    pub(crate) fails: Option<OnlyIn>,
 }
 
 /// The contents of `differences.yaml`.
@@ -55,7 +65,25 @@ pub(crate) struct KnownDifferences(Vec<Difference>);
 impl KnownDifferences {
     pub(crate) fn read() -> Result<KnownDifferences, Failure> {
         let path = repository_root().join("tests/differential/differences.yaml");
-        Ok(KnownDifferences(serde_yaml::from_str(&std::fs::read_to_string(path)?)?))
+        KnownDifferences::parse(&std::fs::read_to_string(path)?)
+    }
+
+    fn parse(text: &str) -> Result<KnownDifferences, Failure> {
+        let differences: Vec<Difference> = serde_yaml::from_str(text)?;
+        for Difference { module, keys, reason, .. } in &differences {
+            let entry =
+                format!("differences.yaml: the entry for `{module}` with the keys {keys:?}");
+            if reason.split_whitespace().count() < MIN_REASON_WORDS {
+                return Err(format!("{entry} needs a reason").into());
+            }
+            if keys
+                .iter()
+                .any(|pattern| ARBITRARY_KEYS.iter().any(|key| matches_wildcard(pattern, key)))
+            {
+                return Err(format!("{entry} covers all keys; list those that differ").into());
+            }
+        }
+        Ok(KnownDifferences(differences))
     }
 
     /// Returns whether this difference is listed, and marks its entry as used.
@@ -63,6 +91,7 @@ impl KnownDifferences {
         let applies = |d: &&mut Difference| {
             (location.failing || !d.failing)
                 && (d.only.is_none() || d.only == location.only)
+                && (d.fails.is_none() || d.fails == location.fails)
                 && d.case.is_none_or(|n| n == location.case)
                 && d.table
                     .as_ref()
@@ -101,7 +130,20 @@ fn matches_wildcard(pattern: &str, text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::matches_wildcard;
+    use super::{KnownDifferences, matches_wildcard};
+
+    #[test]
+    fn entries_need_a_reason_and_specific_keys() {
+        KnownDifferences::read().unwrap();
+        let error = |key: &str, reason: &str| {
+            let text = format!("- {{module: file, keys: ['{key}'], reason: '{reason}'}}");
+            KnownDifferences::parse(&text).unwrap_err().to_string()
+        };
+        assert!(error("*.mode", "The same.").contains("needs a reason"));
+        for key in ["*", "*.*", "first*", "second.*", "after.*"] {
+            assert!(error(key, "Keys are random.").contains("covers all keys"), "{key}");
+        }
+    }
 
     #[test]
     fn patterns_match_parts() {

@@ -8,9 +8,11 @@ mod playbooks;
 mod roles;
 mod table;
 
+use ::tests::hosts::Kind;
 use ::tests::{Failure, Hosts, Shard};
 use clap::Parser;
 use known::KnownDifferences;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 /// Host packages needed by ansible-core and by the playbooks and tables.
@@ -52,11 +54,21 @@ const IGNORED_PATHS: [&str; 6] =
 #[derive(Parser)]
 struct Cli {
     /// Name prefixes of playbooks in `tests/differential` and tables in
-    /// `tests/differential/modules` [default: all]
+    /// `tests/differential/modules`; `TABLE:0,4-7` selects cases [default: all]
     names: Vec<String>,
-    /// Run ansible-core again even if its results for a table are cached
+    /// Run the table in this file instead
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["names", "roles"])]
+    table: Option<PathBuf>,
+    /// Kind of host, for the tables that do not name their own
+    #[arg(long, value_enum, default_value_t)]
+    kind: Kind,
+    /// Start each case from a used state: files have extended attributes, directories have default
+    /// ACLs, and the previous case's task has run
+    #[arg(long, conflicts_with = "roles")]
+    used: bool,
+    /// Reuse ansible-core's results from an earlier run of a table, which skips the plans on its host
     #[arg(long)]
-    fresh: bool,
+    cached: bool,
     /// Run the roles in `tests/roles` instead
     #[arg(long)]
     roles: bool,
@@ -74,38 +86,41 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
     if cli.roles {
         return run_roles(cli);
     }
-    let hosts = Hosts::start_with(2, &PACKAGES)?;
-    let mut different = 0;
-    let playbooks = cli.part.select(playbooks::list(&cli.names)?);
-    for playbook in &playbooks {
-        let name = playbook.file_stem().unwrap_or_default().to_string_lossy();
-        let lines = playbooks::compare(&hosts, playbook)?;
-        different += usize::from(!lines.is_empty());
-        print_result(&name, &lines, "");
-    }
     let mut known = KnownDifferences::read()?;
-    let tables = cli.part.select(table::load_all(&cli.names)?);
+    let (playbooks, mut tables) = match &cli.table {
+        Some(path) => (Vec::new(), vec![table::load(path)?]),
+        None => (
+            cli.part.select(playbooks::list(&cli.names)?),
+            cli.part.select(table::load_all(&cli.names)?),
+        ),
+    };
+    let mut different = 0;
+    if !playbooks.is_empty() {
+        let hosts = Hosts::start_kind(cli.kind, 2, &[&PACKAGES])?;
+        for playbook in &playbooks {
+            let name = playbook.file_stem().unwrap_or_default().to_string_lossy();
+            let lines = playbooks::compare(&hosts, playbook)?;
+            different += usize::from(!lines.is_empty());
+            print_result(&name, &lines, "");
+        }
+    }
     let mut cases = 0;
-    for table in &tables {
-        let dedicated_hosts = match table.packages.is_empty() {
-            true => None,
-            false => Some(Hosts::start_with_sets(
-                2,
-                &[&PACKAGES, &table.packages.iter().map(String::as_str).collect::<Vec<_>>()],
-            )?),
-        };
-        let comparison = modules::compare(
-            dedicated_hosts.as_ref().unwrap_or(&hosts),
-            table,
-            &mut known,
-            cli.fresh,
-        )?;
+    for table in &mut tables {
+        table.starts_used = cli.used;
+        let packages: Vec<&str> = table.packages.iter().map(String::as_str).collect();
+        let hosts = Hosts::start_kind(table.kind.unwrap_or(cli.kind), 2, &[&PACKAGES, &packages])?;
+        let comparison = modules::compare(&hosts, table, &mut known, cli.cached)?;
         different += usize::from(!comparison.lines.is_empty());
         cases += table.cases.len();
         print_result(
             &table.name,
             &comparison.lines,
-            &format!(" ({} cases, {} values)", table.cases.len(), comparison.values),
+            &format!(
+                " ({} cases, {} values, {} plans)",
+                table.cases.len(),
+                comparison.values,
+                comparison.plans
+            ),
         );
     }
     println!(
@@ -113,7 +128,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
         playbooks.len(),
         tables.len()
     );
-    if cli.names.is_empty() && cli.part.is_whole() {
+    if cli.names.is_empty() && cli.table.is_none() && cli.part.is_whole() {
         for stale in known.unused() {
             println!("no longer different: {stale}");
         }
@@ -123,7 +138,7 @@ fn run(cli: &Cli) -> Result<usize, Failure> {
 
 /// Returns the number of roles that behave differently than with ansible-core.
 fn run_roles(cli: &Cli) -> Result<usize, Failure> {
-    let hosts = Hosts::start_with(2, &ROLE_PACKAGES)?;
+    let hosts = Hosts::start_kind(cli.kind, 2, &[&ROLE_PACKAGES])?;
     let roles = ::tests::roles::playbooks(&cli.names)?;
     let mut known = KnownDifferences::read()?;
     let mut different = 0;

@@ -1,19 +1,19 @@
 //! Compares tables of module arguments: each program's return values and its changes to the host.
 
 use crate::known::{KnownDifferences, Location, OnlyIn};
-use crate::peer::{Tool, apply};
-use crate::table::{HOST_STATE_KEY, Table};
+use crate::peer::{Tool, apply, plan_on_ansible_host};
+use crate::table::{Case, HOST_STATE_KEY, METADATA_KEY, PLAN_KEY, Table};
 use crate::{Failure, IGNORED_PATHS, PACKAGES};
 use ::tests::Hosts;
 use ::tests::host_state::HostState;
-use ::tests::hosts::cache_dir;
+use ::tests::hosts::{Kind, cache_dir};
 use ::tests::program::repository_root;
 use ::tests::python::ANSIBLE;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 
@@ -29,10 +29,13 @@ struct TableResults {
 }
 
 /// The result of a comparison.
+#[derive(Default)]
 pub(crate) struct Comparison {
     pub(crate) lines: Vec<String>,
     /// How many values were compared.
     pub(crate) values: usize,
+    /// How many cases were planned on ansible-core's host.
+    pub(crate) plans: usize,
 }
 
 /// Compares both programs' results for a table.
@@ -40,10 +43,8 @@ pub(crate) fn compare(
     hosts: &Hosts,
     table: &Table,
     known: &mut KnownDifferences,
-    fresh: bool,
+    cached: bool,
 ) -> Result<Comparison, Failure> {
-    let playbook = hosts.directory().join(format!("{}.json", table.name));
-    std::fs::write(&playbook, table.playbook(RESULTS_FILE))?;
     for directory in ["files", "templates"] {
         let link = hosts.directory().join(directory);
         if !link.exists() {
@@ -53,17 +54,23 @@ pub(crate) fn compare(
             )?;
         }
     }
-    hosts.reset()?;
-    let cache_file = cache_dir().join("answers").join(cache_key(table));
+    let cache_file = cache_dir().join("answers").join(cache_key(table, hosts.kind())?);
     let ansible = match std::fs::read(&cache_file) {
-        Ok(text) if !fresh => serde_json::from_slice(&text)?,
+        Ok(text) if cached => {
+            let mut results: TableResults = serde_json::from_slice(&text)?;
+            // Another build of engine may have made the plans.
+            for case in &mut results.cases {
+                case.remove(PLAN_KEY);
+            }
+            results
+        }
         _ => {
-            let results = match run_table(Tool::Ansible, hosts, table, &playbook)? {
+            let results = match run_table(Tool::Ansible, hosts, table)? {
                 Ok(results) => results,
                 Err(output) => {
                     return Ok(Comparison {
                         lines: vec![format!("  ansible-core cannot run the table:\n{output}")],
-                        values: 0,
+                        ..Comparison::default()
                     });
                 }
             };
@@ -72,49 +79,18 @@ pub(crate) fn compare(
             results
         }
     };
-    let engine = match run_table(Tool::Engine, hosts, table, &playbook)? {
+    let engine = match run_table(Tool::Engine, hosts, table)? {
         Ok(results) => results,
         Err(output) => {
             return Ok(Comparison {
                 lines: vec![format!("  engine cannot run the table:\n{output}")],
-                values: 0,
+                ..Comparison::default()
             });
         }
     };
-    let mut comparison = Comparison { lines: Vec::new(), values: 0 };
-    for (number, case) in table.cases.iter().enumerate() {
-        let mut lines = Vec::new();
-        let result_of = |results: &TableResults, run: &str| {
-            results.cases[number].get(run).cloned().unwrap_or_default()
-        };
-        let both_fail = |run: &str| {
-            [&ansible, &engine].iter().all(|results| result_of(results, run)["failed"] == true)
-        };
-        for run in table.runs().iter().chain([&HOST_STATE_KEY]) {
-            let (theirs, ours) = (result_of(&ansible, run), result_of(&engine, run));
-            let failing = both_fail(run) || *run == "check" && both_fail("first");
-            let flat = |result: Value| {
-                let mut values = BTreeMap::new();
-                flatten(run, &result, &mut values);
-                values
-            };
-            let (theirs, ours) = (flat(theirs), flat(ours));
-            comparison.values += theirs.len();
-            lines.extend(unexplained_differences(&theirs, &ours, |key, only| {
-                known.explains(&Location {
-                    table: &table.name,
-                    module: &case.module,
-                    case: number,
-                    key,
-                    failing,
-                    only,
-                })
-            }));
-        }
-        if !lines.is_empty() {
-            comparison.lines.push(format!("  case {number}: {} {}", case.module, case.args));
-            comparison.lines.extend(lines);
-        }
+    let mut comparison = Comparison::default();
+    for (index, case) in table.cases.iter().enumerate() {
+        comparison.add_case(table, case, [&ansible.cases[index], &engine.cases[index]], known);
     }
     let subtract = |these: &[String], those: &[String]| {
         these.iter().filter(|l| !those.contains(l)).cloned().collect::<Vec<_>>()
@@ -132,6 +108,7 @@ pub(crate) fn compare(
                 key: &key,
                 failing: false,
                 only: None,
+                fails: None,
             })
         });
         comparison
@@ -141,12 +118,94 @@ pub(crate) fn compare(
     Ok(comparison)
 }
 
+impl Comparison {
+    /// Compares ansible-core's and engine's results for one case.
+    fn add_case(
+        &mut self,
+        table: &Table,
+        case: &Case,
+        results: [&BTreeMap<String, Value>; 2],
+        known: &mut KnownDifferences,
+    ) {
+        let results_of = |run: &str| results.map(|runs| runs.get(run).unwrap_or(&Value::Null));
+        let failures = |run: &str| results_of(run).map(|result| result["failed"] == true);
+        let sole_failure = |run: &str| match failures(run) {
+            [true, false] => Some(OnlyIn::Ansible),
+            [false, true] => Some(OnlyIn::Engine),
+            _ => None,
+        };
+        let fails = ["first", "second", "check"].into_iter().find_map(sole_failure);
+        let mut explains = |key: &str, failing, only| {
+            let (table, module) = (&table.name, &case.module);
+            known.explains(&Location {
+                table,
+                module,
+                case: case.number,
+                key,
+                failing,
+                only,
+                fails,
+            })
+        };
+        let mut lines = Vec::new();
+        for run in table.runs().iter().copied().chain([HOST_STATE_KEY, METADATA_KEY]) {
+            let failing =
+                failures(run) == [true; 2] || run == "check" && failures("first") == [true; 2];
+            // A failure's values cannot be compared with those of a success.
+            if let Some(program) = sole_failure(run) {
+                self.values += 1;
+                if !explains(&format!("{run}.failed"), failing, None) {
+                    let message = &results_of(run)[usize::from(program == OnlyIn::Engine)]["msg"];
+                    lines.push(format!("    {run}.failed: only {program:?} fails: {message}"));
+                }
+                continue;
+            }
+            let [theirs, mut ours] = results_of(run).map(|result| {
+                let mut values = BTreeMap::new();
+                flatten(run, result, &mut values);
+                values
+            });
+            // engine's failures also have the values that it gathered before it failed.
+            ours.retain(|key, _| !failing || theirs.contains_key(key));
+            self.values += theirs.len();
+            lines.extend(unexplained_differences(&theirs, &ours, |key, only| {
+                explains(key, failing, only)
+            }));
+        }
+        if let Some(plan) = results_of(PLAN_KEY)[0].as_str() {
+            self.plans += 1;
+            if !plan.is_empty() && !explains(PLAN_KEY, false, None) {
+                let plan = plan.replace('\n', "\n        ");
+                lines.push(format!(
+                    "    {PLAN_KEY}: not empty after ansible-core converged: {plan}"
+                ));
+            }
+        }
+        if !lines.is_empty() {
+            self.lines.push(format!("  case {}: {} {}", case.number, case.module, case.args));
+            self.lines.extend(lines);
+        }
+    }
+}
+
+/// Writes the table's playbook for a program. ansible-core's also runs engine's plans.
+fn write_playbook(tool: Tool, hosts: &Hosts, table: &Table) -> Result<PathBuf, Failure> {
+    let mut plan_commands = Vec::new();
+    for case in table.cases.iter().filter(|_| tool == Tool::Ansible) {
+        let path = hosts.directory().join(format!("case-{}.json", case.number));
+        std::fs::write(&path, case.playbook())?;
+        plan_commands.push(plan_on_ansible_host(hosts, &path)?);
+    }
+    let path = hosts.directory().join(format!("{}.json", table.name));
+    std::fs::write(&path, table.playbook(RESULTS_FILE, &plan_commands))?;
+    Ok(path)
+}
+
 /// Runs a table. Returns its results, or the program's output if the run did not finish.
 fn run_table(
     tool: Tool,
     hosts: &Hosts,
     table: &Table,
-    playbook: &Path,
 ) -> Result<Result<TableResults, String>, Failure> {
     let host = tool.host();
     let files = repository_root().join("tests/differential/modules/files");
@@ -160,7 +219,8 @@ fn run_table(
     }
     // Installing these packages enables their services, and the firewalls would interfere with the
     // tables.
-    hosts.sh(host, "mkdir -p /root/.cache; systemctl disable -q --now firewalld ufw supervisor 2>/dev/null; true");
+    let firewalld = if hosts.kind() == Kind::Firewalld { "" } else { "firewalld" };
+    hosts.sh(host, &format!("mkdir -p /root/.cache; systemctl disable -q --now {firewalld} ufw supervisor 2>/dev/null; true"));
     if !table.one_time_setup.is_empty() {
         let output = hosts
             .run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.one_time_setup))?;
@@ -170,7 +230,7 @@ fn run_table(
     }
     let excluded: Vec<&str> = table.excluded_paths.iter().map(String::as_str).collect();
     let before = HostState::capture(hosts, host, &excluded).without_timestamps();
-    let (_, printed) = apply(tool, hosts, playbook)?;
+    let (_, printed) = apply(tool, hosts, &write_playbook(tool, hosts, table)?)?;
     let Ok(text) = std::fs::read(hosts.root(host).join(RESULTS_FILE.trim_start_matches('/')))
     else {
         return Ok(Err(printed));
@@ -206,12 +266,12 @@ fn quote_big_integers(json: &str) -> String {
 
 /// Returns the cache key for ansible-core's results for a table: a digest of everything they depend
 /// on.
-fn cache_key(table: &Table) -> PathBuf {
+fn cache_key(table: &Table, kind: Kind) -> Result<PathBuf, Failure> {
     let mut inputs = format!(
-        "{ANSIBLE:?} {PACKAGES:?} {} {:?} {}",
+        "{ANSIBLE:?} {kind:?} {PACKAGES:?} {} {:?} {}",
         table.one_time_setup,
         table.excluded_paths,
-        table.playbook(RESULTS_FILE)
+        table.playbook(RESULTS_FILE, &[])
     );
     inputs += &table.packages.join(" ");
     let mut files: Vec<PathBuf> =
@@ -222,10 +282,11 @@ fn cache_key(table: &Table) -> PathBuf {
             .map(|entry| entry.path())
             .collect();
     files.sort();
+    files.extend(kind.setup_script());
     for file in files {
-        inputs += &String::from_utf8_lossy(&std::fs::read(&file).unwrap_or_default());
+        inputs += &String::from_utf8_lossy(&std::fs::read(&file)?);
     }
-    Sha256::digest(inputs).iter().take(8).map(|b| format!("{b:02x}")).collect::<String>().into()
+    Ok(Sha256::digest(inputs).iter().take(8).map(|b| format!("{b:02x}")).collect::<String>().into())
 }
 
 /// Flattens a value into a map from path to leaf value.
@@ -255,7 +316,7 @@ fn flatten(path: &str, value: &Value, into: &mut BTreeMap<String, String>) {
 fn normalize(text: &str) -> String {
     static VOLATILE_PATTERNS: LazyLock<[(regex::Regex, &str); 7]> = LazyLock::new(|| {
         [
-            (r"/root/\.ansible/tmp/ansible-tmp-[^/]*/[A-Za-z_]*", "TEMPORARY"),
+            (r"(/root|/home/[a-z/]+)/\.ansible/tmp/ansible-tmp-[^/]*/[A-Za-z_]*", "TEMPORARY"),
             (r"\.\d+\.\d{4}-\d\d-\d\d@\d\d:\d\d:\d\d~", ".BACKUP"),
             (r"10\.213\.\d+\.\d+", "ADDRESS"),
             (r"node-[01]\b", "NODE"),

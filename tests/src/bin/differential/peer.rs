@@ -3,8 +3,10 @@
 
 use crate::Failure;
 use ::tests::Hosts;
+use ::tests::hosts::Kind;
 use ::tests::program::{binary_path, repository_root};
 use ::tests::python;
+use modules::host::command::quoted;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -31,14 +33,32 @@ fn inventory(hosts: &Hosts, host: usize) -> Result<PathBuf, Failure> {
     let path = hosts.directory().join(format!("target-{host}.ini"));
     let (key, known_hosts) = (hosts.key(), hosts.known_hosts());
     let text = format!(
-        "target ansible_host={} ansible_user=root ansible_ssh_private_key_file={} ansible_ssh_common_args='-o UserKnownHostsFile={}' fetched={}\n",
+        "target ansible_host={} ansible_user={} ansible_ssh_private_key_file={} ansible_ssh_common_args='-o UserKnownHostsFile={}' fetched={}\n",
         hosts.address(host),
+        hosts.kind().login(),
         key.display(),
         known_hosts.display(),
         hosts.directory().join(format!("fetched-{host}")).display()
     );
     std::fs::write(&path, text)?;
     Ok(path)
+}
+
+/// Returns the option that makes tasks run as root on this kind of host.
+fn become_option(hosts: &Hosts) -> Option<&'static str> {
+    (hosts.kind().login() != "root").then_some("--become")
+}
+
+/// Returns a shell command that plans a playbook on ansible-core's host. It prints the plan unless
+/// the plan is empty.
+pub(crate) fn plan_on_ansible_host(hosts: &Hosts, playbook: &Path) -> Result<String, Failure> {
+    let [engine, inventory, playbook] =
+        [binary_path("engine"), inventory(hosts, Tool::Ansible.host())?, playbook.to_owned()]
+            .map(|path| quoted(&path.to_string_lossy()));
+    let option = become_option(hosts).unwrap_or_default();
+    Ok(format!(
+        r#"plan=$({engine} plan --detailed-exitcode {option} -i {inventory} {playbook} 2>&1) || printf 'exit %s\n%s' $? "$plan""#
+    ))
 }
 
 /// Applies a playbook and returns whether it succeeded, and the tail of the output.
@@ -65,13 +85,15 @@ pub(crate) fn run(
     if tool == Tool::Engine {
         command.args(engine_args);
     }
-    command.arg("-i").arg(inventory).arg(playbook);
+    command.arg("-i").arg(inventory).arg(playbook).args(become_option(hosts));
+    // Pipelining leaves sudo without the terminal that `requiretty` demands.
+    let pipelining = if hosts.kind() == Kind::Hardened { "False" } else { "True" };
     command
         .current_dir(repository_root().join("tests/differential"))
         .env("HOME", home)
         .stdin(Stdio::null());
     command
-        .env("ANSIBLE_PIPELINING", "True")
+        .env("ANSIBLE_PIPELINING", pipelining)
         .env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3")
         .env("ANSIBLE_NOCOLOR", "1");
     if let Some(roles) = std::env::var_os("ENGINE_ROLES") {

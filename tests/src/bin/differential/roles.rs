@@ -88,6 +88,7 @@ pub(crate) fn compare(
             key: &key,
             failing: false,
             only: None,
+            fails: None,
         })
     };
     let [theirs, ours] = [subtract(&changes[0], &changes[1]), subtract(&changes[1], &changes[0])];
