@@ -5,6 +5,7 @@ mod option_names;
 #[doc(hidden)]
 pub use crate::compat::module::*;
 use host::files::edit::lines;
+use host::unstable::SecurityContext;
 use host::{Assumption, Host};
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::value::{Map, Value};
@@ -176,7 +177,18 @@ pub fn converge_with_one_of<A: Arguments>(
 ) -> Result<Outcome, ModuleError> {
     let args =
         parse_arguments_with_one_of::<A>(module, task_args, one_of).map_err(argument_failure)?;
+    declare_file_context(A::declared, task_args, host);
     converge(&args, host).map_err(|error| lines::with_argument_name(error, module, task_args))
+}
+
+/// Applies `setype` and the related arguments to the paths that a module converges.
+fn declare_file_context(declared: fn() -> &'static [Argument], task_args: &Map, host: &mut Host) {
+    // Only file attributes include a role. `user` and `seport` use the other names for other things.
+    if let Some(context) = SecurityContext::from_arguments(task_args)
+        && declared().iter().any(|argument| argument.name == "serole")
+    {
+        host.desired_metadata().context = context;
+    }
 }
 
 /// Converts an argument error to a failure, whose `msg` is Ansible's message if there is one.

@@ -19,13 +19,13 @@ macro_rules! arguments {
                 owner: Option<String>,
                 /// The group, as a name or GID.
                 group: Option<String>,
-                /// The user part of the SELinux context. Not applied; use `sefcontext`.
+                /// The user part of the SELinux context, or `_default` for the policy's.
                 seuser: Option<String>,
-                /// The role part of the SELinux context. Not applied; use `sefcontext`.
+                /// The role part of the SELinux context, or `_default` for the policy's.
                 serole: Option<String>,
-                /// The type part of the SELinux context. Not applied; use `sefcontext`.
+                /// The type part of the SELinux context, or `_default` for the policy's.
                 setype: Option<String>,
-                /// The level part of the SELinux context. Not applied; use `sefcontext`.
+                /// The level part of the SELinux context, or `_default` for the policy's.
                 selevel: Option<String>,
                 /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an
                 /// operator, exactly these attributes are set.

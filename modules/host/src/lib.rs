@@ -26,6 +26,7 @@ mod record;
 mod records;
 pub mod replacement;
 pub mod review;
+mod selinux;
 pub mod services;
 pub mod state;
 mod state_files;

@@ -36,6 +36,9 @@ pub struct Overlay {
     /// Files, directories and links, keyed by resolved absolute path. `None` marks a removed path.
     #[serde(with = "path_serialization::map")]
     pub(crate) nodes: BTreeMap<PathBuf, Option<Node>>,
+    /// The known parts of the SELinux contexts of `nodes`. Empty on a host without SELinux.
+    #[serde(with = "path_serialization::map")]
+    pub(crate) contexts: BTreeMap<PathBuf, [Option<String>; 4]>,
     /// Paths that were removed or created as empty directories, each with the length of
     /// `possible_creators` at that time. Anything at or below such a path that the plan does not
     /// contain can only come from a later action in `possible_creators`.
@@ -447,6 +450,7 @@ impl Overlay {
             .collect();
         for path in descendants {
             self.nodes.remove(&path);
+            self.contexts.remove(&path);
         }
         self.nodes.insert(path.to_path_buf(), None);
         self.unknown_content.retain(|other, _| !other.starts_with(path));

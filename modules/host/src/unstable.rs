@@ -1,6 +1,8 @@
 //! Items that the other crates of this project need. They are not part of the public API.
 
 pub use crate::files::content::staged_program::StagedProgram;
+pub use crate::files::metadata::context::SecurityContext;
+pub use crate::files::metadata::{Creation, DesiredMetadata};
 pub use crate::files::private_text::TextSource;
 pub use crate::files::system::umask;
 pub use crate::firewall::access::PortAccess;

@@ -1,6 +1,7 @@
 //! Creates users' home directories, and predicts them in plans.
 
 use super::{Accounts, DesiredUser, User};
+use crate::files::metadata::Creation;
 use crate::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use crate::large_content::LargeContent;
 use crate::overlay::{AssumedAttributes, Node, NodeKind};
@@ -146,8 +147,13 @@ impl Accounts<'_> {
             ..DesiredPath::default()
         };
         let skeleton = PathBuf::from(desired.skeleton.as_deref().unwrap_or("/etc/skel"));
-        self.host.files().converge(&home, &desired_for(Entry::Directory, Some(mode)))?;
-        self.copy_skeleton(&skeleton, &home, &desired_for)
+        self.host.with_metadata(
+            |metadata| metadata.creation = Creation::Labelled,
+            |host| {
+                host.files().converge(&home, &desired_for(Entry::Directory, Some(mode)))?;
+                host.accounts().copy_skeleton(&skeleton, &home, &desired_for)
+            },
+        )
     }
 
     /// Recursively copies the skeleton directory `from` into `to`. `desired_for` supplies each

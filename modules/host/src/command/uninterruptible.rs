@@ -1,13 +1,17 @@
 //! Uninterruptible programs, which run to completion even if this process dies. Their standard
 //! streams are in-memory files instead of pipes, because a broken pipe would kill them.
 
+mod relay;
+
 use super::{
     ChildProcesses, Command, CommandContext, MAX_OUTPUT_BYTES, Output, RunningProgram,
     io_error_message, systemd_scope,
 };
 use crate::calls::{memory_file, open_pidfd, punch_hole, seal_against_growth};
+use crate::selinux;
 use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
+use relay::OutputRelay;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use std::fs::File;
@@ -26,6 +30,7 @@ const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The in-memory file that captures a program's stdout or stderr.
 struct OutputFile {
     file: File,
+    relay: Option<OutputRelay>,
     /// The number of bytes read.
     read_offset: u64,
     /// True if the bytes that were read have been freed by punching a hole.
@@ -40,7 +45,7 @@ fn open_stdin(command: &Command) -> io::Result<Stdio> {
     let mut file = memory_file()?;
     file.write_all(bytes)?;
     file.rewind()?;
-    Ok(file.into())
+    if selinux::is_enabled() { relay::input(file) } else { Ok(file.into()) }
 }
 
 impl OutputFile {
@@ -51,6 +56,7 @@ impl OutputFile {
         fcntl_setfl(&file, fcntl_getfl(&file)? | OFlags::APPEND)?;
         Ok(OutputFile {
             file,
+            relay: None,
             read_offset: 0,
             is_hole_punched: false,
             captured: Vec::new(),
@@ -59,8 +65,14 @@ impl OutputFile {
     }
 
     /// Returns a handle to the in-memory file, for use as the program's stdout or stderr.
-    fn child_handle(&self) -> io::Result<Stdio> {
-        self.file.try_clone().map(Stdio::from)
+    fn child_handle(&mut self) -> io::Result<Stdio> {
+        let file = self.file.try_clone()?;
+        if !selinux::is_enabled() {
+            return Ok(file.into());
+        }
+        let (relay, pipe) = OutputRelay::start(file)?;
+        self.relay = Some(relay);
+        Ok(pipe)
     }
 
     /// Collects new output from the file, keeping at most `MAX_OUTPUT_BYTES` bytes in all, and
@@ -126,7 +138,7 @@ pub(super) fn start(
         ))
         .mark_not_started()
     };
-    let output_files =
+    let mut output_files =
         [OutputFile::new().map_err(setup_error)?, OutputFile::new().map_err(setup_error)?];
     let files = [
         open_stdin(command).map_err(setup_error)?,
@@ -213,6 +225,11 @@ impl StartedProgram {
         let tick = if exit_fd.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
         loop {
             let status = self.child.try_wait()?;
+            if status.is_some() {
+                let exited_at = Instant::now();
+                let relays = self.output_files.iter_mut().filter_map(|output| output.relay.take());
+                relays.for_each(|relay| relay.finish(exited_at));
+            }
             self.output_files.iter_mut().for_each(|output_file| output_file.drain(&mut buffer));
             if status.is_some() {
                 self.output_files.iter().for_each(OutputFile::seal);

@@ -1,6 +1,8 @@
 //! Platform facts: distribution, kernel, host names, clock, init system, package manager and SSH
 //! host keys.
 
+mod selinux;
+
 use super::{Facts, insert_fact, read_or_empty, read_trimmed};
 use crate::packages::PackageManager;
 use crate::processes::environment::CivilTime;
@@ -15,13 +17,10 @@ use std::time::Duration;
 /// The timeout for resolving the host's own name.
 const RESOLVER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The file that shows whether SELinux is enforcing. It exists only if SELinux is enabled.
-const SELINUX_ENFORCE_PATH: &str = "/sys/fs/selinux/enforce";
-
 impl crate::Host {
     /// Returns true if SELinux is enabled.
     pub fn has_selinux(&self) -> bool {
-        Path::new(SELINUX_ENFORCE_PATH).exists()
+        crate::selinux::is_enabled()
     }
 }
 
@@ -45,20 +44,7 @@ pub(super) fn gather(facts: &mut Facts) {
         "fips",
         read_trimmed("/proc/sys/crypto/fips_enabled").as_deref() == Some("1"),
     );
-    let selinux = Path::new(SELINUX_ENFORCE_PATH);
-    let status = if selinux.exists() { "enabled" } else { "disabled" };
-    let mode = match read_trimmed(selinux).as_deref() {
-        Some("1") => "enforcing",
-        Some(_) => "permissive",
-        None => "disabled",
-    };
-    let mut map = Map::default();
-    insert_fact(&mut map, "status", status);
-    if status == "enabled" {
-        insert_fact(&mut map, "mode", mode);
-    }
-    insert_fact(facts, "selinux", map);
-    insert_fact(facts, "selinux_python_present", false);
+    selinux::gather(facts);
     let apparmor =
         if Path::new("/sys/kernel/security/apparmor").exists() { "enabled" } else { "disabled" };
     insert_fact(facts, "apparmor", Value::map([("status", Value::str(apparmor))]));
@@ -350,7 +336,11 @@ pub(super) fn distribution_facts(
     let bracketed = || {
         field("VERSION").split_once('(').and_then(|(_, r)| r.split_once(')')).map(|(name, _)| name)
     };
-    let codename = codename
+    let is_stream = field("NAME") == "CentOS Stream";
+    let (file_variety, file_path) = release_file(id, &family, is_stream);
+    let codename = is_stream
+        .then_some("Stream")
+        .or(codename)
         .or_else(bracketed)
         .unwrap_or(if family == "RedHat" { "" } else { "NA" })
         .to_string();
@@ -364,13 +354,33 @@ pub(super) fn distribution_facts(
         ("os_family", family.into()),
         ("distribution_cpe_name", release.get("CPE_NAME").cloned().into()),
         ("distribution_file_parsed", true.into()),
-        ("distribution_file_path", "/etc/os-release".into()),
-        ("distribution_file_variety", known_distribution.map_or(id, |(_, name, _)| name).into()),
+        ("distribution_file_path", file_path.into()),
+        ("distribution_file_variety", file_variety.into()),
     ];
     if let (Some(minor), "debian") = (parts.next(), id) {
         facts.push(("distribution_minor_version", minor.into()));
     }
     facts
+}
+
+/// Returns the variety and path of the release file by which Ansible identifies a distribution.
+fn release_file(id: &str, family: &str, is_centos_stream: bool) -> (&'static str, &'static str) {
+    const OS_RELEASE: &str = "/etc/os-release";
+    match (id, family) {
+        _ if is_centos_stream => ("CentOS", "/etc/centos-release"),
+        ("ol", _) => ("OracleLinux", "/etc/oracle-release"),
+        ("amzn", _) => ("Amazon", OS_RELEASE),
+        ("openEuler" | "pop" | "neon", _) => ("NA", OS_RELEASE),
+        (_, "RedHat") => ("RedHat", "/etc/redhat-release"),
+        (_, "Debian") => ("Debian", OS_RELEASE),
+        (_, "Suse") => ("SUSE", OS_RELEASE),
+        (_, "Alpine") => ("Alpine", "/etc/alpine-release"),
+        (_, "Archlinux") => ("Archlinux", "/etc/arch-release"),
+        (_, "Gentoo") => ("Gentoo", "/etc/gentoo-release"),
+        (_, "ClearLinux") => ("ClearLinux", "/usr/lib/os-release"),
+        (_, "Flatcar") => ("Flatcar", OS_RELEASE),
+        _ => ("NA", OS_RELEASE),
+    }
 }
 
 fn lsb_facts(facts: &mut Facts, release: &HashMap<String, String>) {
@@ -515,7 +525,11 @@ fn system_manager_facts(facts: &mut Facts) {
         _ => "service",
     };
     insert_fact(facts, "service_mgr", manager);
-    insert_fact(facts, "pkg_mgr", PackageManager::detect().map_or("unknown", PackageManager::name));
+    let package_manager = match PackageManager::detect() {
+        Some(PackageManager::Dnf) if crate::overlay::is_dnf5() => "dnf5",
+        manager => manager.map_or("unknown", PackageManager::name),
+    };
+    insert_fact(facts, "pkg_mgr", package_manager);
     let file_id = |path: &str| {
         std::fs::metadata(path).ok().map(|m| {
             (std::os::unix::fs::MetadataExt::dev(&m), std::os::unix::fs::MetadataExt::ino(&m))

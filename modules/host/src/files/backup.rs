@@ -1,5 +1,6 @@
 //! Support for the `backup` and `validate` options of modules that write files.
 
+use super::metadata::{default_acl, xattrs};
 use super::system::{self, Attributes, io_failure};
 use super::{DesiredPath, FileKind, Files, Stat};
 use crate::Host;
@@ -68,11 +69,14 @@ impl Files<'_> {
         self.adjust_for_unprivileged_user(&resolved, &mut attributes, &DesiredPath::default());
         if self.host.live {
             self.host.require_approval()?;
+            let mut kept = self.xattrs_to_keep(&resolved, &attributes)?;
+            // An outdated program must not stay privileged.
+            kept.remove(xattrs::CAPABILITIES);
             let is_secret = self.host.secret || self.host.holds_secret(&resolved);
             let was_secret = std::mem::replace(&mut self.host.secret, is_secret);
             let watched = self.host.before_path_change(&backup_path, true, false);
             self.host.secret = was_secret;
-            let result = system::replace(&backup_path, &resolved, &content, &attributes);
+            let result = system::replace(&backup_path, &content, &attributes, &kept);
             self.host.after_path_change(watched);
             result.map_err(|e| io_failure("back up", path, &e))?;
         } else {
@@ -97,23 +101,16 @@ impl Files<'_> {
     /// # Errors
     /// Fails on an I/O error.
     pub fn mode_without_acl(&mut self, path: &Path, stat: &Stat) -> Result<u32, ModuleError> {
-        const ACL_GROUP_OBJ: u16 = 4;
         let mode = stat.mode;
         if stat.kind == FileKind::Link {
             return Ok(mode);
         }
-        let acl = system::read_acl(&self.resolve(path, true)?);
-        // The ACL is a four-byte version followed by eight bytes per entry: tag, permissions and
-        // ID.
-        let group = acl
-            .get(4..)
-            .unwrap_or_default()
-            .chunks_exact(8)
-            .find(|entry| u16::from_le_bytes([entry[0], entry[1]]) == ACL_GROUP_OBJ);
-        Ok(group.map_or(mode, |entry| mode & !0o070 | mode & u32::from(entry[2] & 7) << 3))
+        let acl = xattrs::read(&self.resolve(path, true)?, xattrs::ACCESS_ACL);
+        let group = acl.and_then(|acl| default_acl::permissions(&acl, default_acl::GROUP_TAG));
+        Ok(group.map_or(mode, |group| mode & !0o070 | mode & group << 3))
     }
 
-    /// Writes a file as part of a change that is recorded elsewhere, preserving its owner and mode.
+    /// Writes a file as part of a change that is recorded elsewhere, preserving its metadata.
     ///
     /// # Errors
     /// Fails on an I/O error.
@@ -127,8 +124,15 @@ impl Files<'_> {
             FileKind::File,
         )?;
         self.host.require_approval()?;
+        let mut kept = self.xattrs_to_keep(&resolved, &attributes)?;
+        if before.is_none() {
+            kept.extend(
+                self.initial_context(&resolved, FileKind::File)?.to_text().map(xattrs::label),
+            );
+        }
         self.host.before_path_change(&resolved, true, false);
-        system::write(&resolved, content, &attributes).map_err(|e| io_failure("write", path, &e))
+        system::write(&resolved, content, &attributes, &kept)
+            .map_err(|e| io_failure("write", path, &e))
     }
 
     /// Writes `content` to a private temporary file and runs `validate` with `%s` replaced by its

@@ -6,10 +6,12 @@ mod content;
 mod steps;
 
 use crate::files::content::desired::display_path;
+use crate::files::metadata::XATTRS_FIELD;
 use crate::files::perform::StepAction;
 use crate::files::{DesiredPath, Entry, Files};
 use crate::large_content::MAX_IN_MEMORY_BYTES;
 use protocol::arguments::FromValue;
+use protocol::change::Action;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
@@ -62,6 +64,9 @@ impl Files<'_> {
             };
             if !self.host.live {
                 self.mark_attributes_known(&step.resolved, desired);
+                if change.action == Action::Create {
+                    self.assume_inherited_mode(&step.resolved, desired.mode.as_ref());
+                }
             }
             self.host.record_unchecked(change);
         }
@@ -106,7 +111,8 @@ impl Files<'_> {
                 matches!(field.name.as_str(), "accessed" | "modified")
                     && (before - after).abs() < 2.5
             }
-            _ => false,
+            // A restored mode changes the mask of a restored ACL.
+            _ => field.name == XATTRS_FIELD,
         };
         let Some(remaining_step) =
             steps.into_iter().find(|step| !step.change.fields.iter().all(is_within_tolerance))

@@ -53,6 +53,7 @@ impl Files<'_> {
     /// Carries out one step on the host or, in a plan, stores its effect in the overlay.
     pub(super) fn perform_step(&mut self, step: &FileStep) -> Result<(), ModuleError> {
         let FileStep { resolved, operation, attributes, .. } = step;
+        let loses_capabilities = self.warn_of_lost_capabilities(step);
         if !self.host.live {
             return self.apply_to_overlay(step);
         }
@@ -64,25 +65,32 @@ impl Files<'_> {
             }
             _ => PreparedContent::Bytes(LargeContent::default()),
         };
+        let xattrs = &self.xattrs_for_step(step)?;
         self.host.back_up_if_lockout_risk(&step.change);
         let children = self.host.children();
         let _writing = children.begin_file_write()?;
         self.host.persist_before_first_change();
-        let sets_content = !matches!(operation, StepAction::SetAttributes { .. });
+        // An undo may return capabilities only to the content that had them.
+        let sets_content =
+            loses_capabilities || !matches!(operation, StepAction::SetAttributes { .. });
         let watched =
             self.host.before_path_change(resolved, sets_content, attributes.flags.is_some());
         let result = match operation {
             StepAction::Write(_) => match content {
-                PreparedContent::Bytes(bytes) => system::write(resolved, &bytes, attributes),
-                PreparedContent::UnnamedFile(file) => file.move_into_place(resolved, attributes),
+                PreparedContent::Bytes(bytes) => {
+                    system::write(resolved, &bytes, attributes, xattrs)
+                }
+                PreparedContent::UnnamedFile(file) => {
+                    file.move_into_place(resolved, attributes, xattrs)
+                }
             },
-            StepAction::MakeDirectory => system::make_directory(resolved, attributes),
+            StepAction::MakeDirectory => system::make_directory(resolved, attributes, xattrs),
             StepAction::MakeLink(target) => system::make_link(resolved, target)
-                .and_then(|()| system::set_attributes(resolved, attributes, true)),
+                .and_then(|()| system::set_attributes(resolved, attributes, xattrs, true)),
             StepAction::MakeHardLink(from) => system::make_hard_link(resolved, from)
-                .and_then(|()| system::set_attributes(resolved, attributes, false)),
+                .and_then(|()| system::set_attributes(resolved, attributes, xattrs, false)),
             StepAction::SetAttributes { is_link } => {
-                system::set_attributes(resolved, attributes, *is_link)
+                system::set_attributes(resolved, attributes, xattrs, *is_link)
             }
             StepAction::Remove => remove(resolved),
         };
@@ -115,6 +123,7 @@ impl Files<'_> {
         let FileStep { resolved, operation, attributes, .. } = step;
         let before = self.stat_resolved(resolved)?;
         self.require_step_permitted(step, before.as_ref())?;
+        self.plan_context(step)?;
         let must_exist = matches!(operation, StepAction::SetAttributes { .. });
         let (existing_kind, flags) = match self.host.overlay.lookup(resolved) {
             OverlayEntry::Present(node) if must_exist => (node.kind.clone(), node.flags),

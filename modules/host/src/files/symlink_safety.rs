@@ -2,6 +2,7 @@
 //! privileges that they lack.
 
 use super::Files;
+use super::metadata::context::PART_NAMES;
 use super::perform::FileStep;
 use protocol::change::{Action, Field};
 use protocol::outcome::{Failure, ModuleError};
@@ -113,7 +114,7 @@ impl Files<'_> {
     }
 
     /// Guards against another user's symlink in `path` (see `find_unsafe_symlink`). Fails if the
-    /// steps create something or change owner, group or mode, and otherwise warns.
+    /// steps create something or change owner, group, mode or context, and otherwise warns.
     pub(super) fn check_foreign_symlink(
         &mut self,
         path: &Path,
@@ -121,8 +122,10 @@ impl Files<'_> {
         steps: &[FileStep],
     ) -> Result<(), ModuleError> {
         let sets_permissions = |step: &FileStep| {
-            let is_permission_field =
-                |field: &Field| matches!(field.name.as_str(), "owner" | "group" | "mode");
+            let is_permission_field = |field: &Field| {
+                matches!(field.name.as_str(), "owner" | "group" | "mode")
+                    || PART_NAMES.contains(&field.name.as_str())
+            };
             step.change.action == Action::Create
                 || step.change.fields.iter().any(is_permission_field)
         };

@@ -1,5 +1,6 @@
 //! Low-level file operations on the real file system: plain reads, and crash-safe atomic writes.
 
+use super::metadata::xattrs::{Target, Xattrs};
 use super::syncing::{may_defer_sync, sync_later};
 use super::{ChattrFlags, FileKind, Stat};
 use crate::calls;
@@ -225,9 +226,14 @@ fn random() -> u32 {
 ///
 /// With `in_place`, falls back to overwriting the file if it cannot be replaced, as when a
 /// container engine has bind-mounted it.
-pub(super) fn write(path: &Path, content: &[u8], attributes: &Attributes) -> io::Result<()> {
+pub(super) fn write(
+    path: &Path,
+    content: &[u8],
+    attributes: &Attributes,
+    xattrs: &Xattrs,
+) -> io::Result<()> {
     refuse_device(path)?;
-    match replace(path, path, content, attributes) {
+    match replace(path, content, attributes, xattrs) {
         Err(e) if attributes.in_place && is_replacement_refused(&e) && path.is_file() => {
             // Do not follow a symlink that has replaced the file in the meantime.
             let nofollow_flag = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
@@ -242,7 +248,11 @@ pub(super) fn write(path: &Path, content: &[u8], attributes: &Attributes) -> io:
             // unchanged.
             let user = rustix::process::geteuid();
             let may_set_attributes = user.is_root() || file.metadata()?.uid() == user.as_raw();
-            if may_set_attributes { set_attributes(path, attributes, false) } else { Ok(()) }
+            if may_set_attributes {
+                set_attributes(path, attributes, xattrs, false)
+            } else {
+                Ok(())
+            }
         }
         written => written,
     }
@@ -256,17 +266,17 @@ fn is_replacement_refused(error: &io::Error) -> bool {
         .any(|e| error.raw_os_error() == Some(e.raw_os_error()))
 }
 
-/// Atomically writes a file at `path`, with the ACL of the file `reference`.
+/// Atomically writes a file at `path`.
 pub(super) fn replace(
     path: &Path,
-    reference: &Path,
     content: &[u8],
     attributes: &Attributes,
+    xattrs: &Xattrs,
 ) -> io::Result<()> {
     let (directory, name) = split_path(path);
     let mut temporary = TemporaryFile::create_in(directory, &name)?;
     temporary.file.write_all(content)?;
-    move_into_place(temporary, path, reference, attributes)
+    move_into_place(temporary, path, attributes, xattrs)
 }
 
 /// An unnamed temporary file on the destination's file system. It is deleted when closed.
@@ -289,14 +299,19 @@ impl UnnamedFile {
     }
 
     /// Moves the file to `path`, with the same guarantees as [`write`].
-    pub(super) fn move_into_place(self, path: &Path, attributes: &Attributes) -> io::Result<()> {
+    pub(super) fn move_into_place(
+        self,
+        path: &Path,
+        attributes: &Attributes,
+        xattrs: &Xattrs,
+    ) -> io::Result<()> {
         refuse_device(path)?;
         let (directory, name) = split_path(path);
         move_into_place(
             TemporaryFile::link_unnamed(self.file, directory, &name)?,
             path,
-            path,
             attributes,
+            xattrs,
         )
     }
 }
@@ -329,19 +344,19 @@ fn split_path(path: &Path) -> (&Path, String) {
     )
 }
 
-/// Gives a written temporary file its owner, mode, times and the ACL of `reference`, syncs it
+/// Gives a written temporary file its owner, mode, times and extended attributes, syncs it
 /// unless that can be deferred, renames it to `path`, and sets its `chattr` attributes.
 fn move_into_place(
     temporary: TemporaryFile,
     path: &Path,
-    reference: &Path,
     attributes: &Attributes,
+    xattrs: &Xattrs,
 ) -> io::Result<()> {
     let temporary_metadata = temporary.file.metadata()?;
     if (temporary_metadata.uid(), temporary_metadata.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::fchown(&temporary.file, Some(attributes.uid), Some(attributes.gid))?;
     }
-    copy_acl(reference, &temporary.file);
+    Target::Open(&temporary.file).set_all(xattrs)?;
     temporary.file.set_permissions(fs::Permissions::from_mode(attributes.mode))?;
     ensure_newer(&temporary.file, &temporary_metadata, path)?;
     set_times(&temporary.file, attributes.times)?;
@@ -361,33 +376,6 @@ fn refuse_device(path: &Path) -> io::Result<()> {
             Err(io::Error::other("it is a device, which cannot be replaced by a file"))
         }
         _ => Ok(()),
-    }
-}
-
-const ACL_XATTR: &str = "system.posix_acl_access";
-
-/// Returns a path's ACL in the kernel's binary format, or an empty vector if it has none.
-pub(super) fn read_acl(path: &Path) -> Vec<u8> {
-    let mut acl = vec![0; 4 << 10];
-    let length = rustix::fs::lgetxattr(path, ACL_XATTR, &mut acl[..]).unwrap_or(0);
-    acl.truncate(length);
-    acl
-}
-
-/// Returns a path's SELinux label, or `None` if it has none.
-pub(super) fn read_selinux_label(path: &Path) -> Option<String> {
-    let mut label = [0; 512];
-    let length = rustix::fs::lgetxattr(path, "security.selinux", &mut label[..]).ok()?;
-    Some(String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned())
-}
-
-/// Copies the ACL of `path` to the file that replaces or copies it, if there is an ACL and the file
-/// system supports it.
-fn copy_acl(path: &Path, file: &File) {
-    let acl = read_acl(path);
-    if !acl.is_empty() {
-        // If the ACL cannot be set, the ordinary permissions still apply.
-        let _ = rustix::fs::fsetxattr(file, ACL_XATTR, &acl, rustix::fs::XattrFlags::empty());
     }
 }
 
@@ -438,7 +426,11 @@ fn to_system_time(seconds: f64) -> SystemTime {
 }
 
 /// Creates a directory with the given attributes.
-pub(super) fn make_directory(path: &Path, attributes: &Attributes) -> io::Result<()> {
+pub(super) fn make_directory(
+    path: &Path,
+    attributes: &Attributes,
+    xattrs: &Xattrs,
+) -> io::Result<()> {
     use std::os::unix::fs::DirBuilderExt;
     // Keep the directory private until it has its owner and mode.
     match fs::DirBuilder::new().mode(0o700).create(path) {
@@ -449,7 +441,7 @@ pub(super) fn make_directory(path: &Path, attributes: &Attributes) -> io::Result
                 && fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) => {}
         other => other?,
     }
-    set_attributes(path, attributes, false)
+    set_attributes(path, attributes, xattrs, false)
 }
 
 /// Creates a symlink, replacing any existing link or file.
@@ -496,12 +488,14 @@ fn is_now(time: Option<f64>) -> bool {
 pub(super) fn set_attributes(
     path: &Path,
     attributes: &Attributes,
+    xattrs: &Xattrs,
     is_link: bool,
 ) -> io::Result<()> {
     let current = fs::symlink_metadata(path)?;
     if (current.uid(), current.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::lchown(path, Some(attributes.uid), Some(attributes.gid))?;
     }
+    Target::Path(path).set_all(xattrs)?;
     // Set the mode after the owner, because `chown` clears the setuid and setgid bits.
     if !is_link && fs::symlink_metadata(path)?.mode() & 0o7777 != attributes.mode {
         calls::set_mode(path, attributes.mode)?;

@@ -134,7 +134,10 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
             && actual.resource.kind().is_path()
             && planned.attribute(DIRECTORY_CONTENTS_FIELD).is_some()
             && actual_path.starts_with(planned_path)
-            && actual.attributes.iter().all(is_permission)
+            && actual
+                .attributes
+                .iter()
+                .all(|attribute| is_permission(attribute) || is_context(attribute))
     };
     // A newer version may depend on other packages.
     let installs_dependency = || {
@@ -153,6 +156,10 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
 /// Returns true if a package gets an older version than the oldest that was planned.
 pub fn is_below_minimum(planned: &Attribute, actual: &Attribute) -> bool {
     matches!((&planned.after, actual.after.as_str()), (PlannedValue::MinimumVersion(minimum), Some(version)) if is_older(version, minimum))
+}
+
+fn is_context(attribute: &Attribute) -> bool {
+    matches!(attribute.name.as_str(), "seuser" | "serole" | "setype" | "selevel")
 }
 
 fn is_permission(attribute: &Attribute) -> bool {

@@ -10,6 +10,7 @@ use host::files::encoding;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::ledger::{FilePart, FilePartKind};
 use host::overlay::creators::HostObject;
+use host::unstable::Creation;
 use protocol::arguments::NullableString;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -77,6 +78,7 @@ fn key_name(key: &Key) -> &str {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().creation = Creation::Labelled;
     if args.key.is_null() {
         return Ok(Outcome::new()
             .with("user", args.user.as_str())

@@ -7,6 +7,7 @@ use contract::{arguments, module};
 use host::files::Content;
 use host::files::edit::lines::{require_single_field, require_single_line};
 use host::ledger::{FilePart, FilePartKind};
+use host::unstable::Creation;
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -54,6 +55,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().creation = Creation::Inherited;
     if args.state != State::Absent && require_single_field(&args.name, |c| c == ':')?.is_empty() {
         return Err(ModuleError::failed("the name of a user cannot be empty"));
     }

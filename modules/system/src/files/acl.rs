@@ -62,20 +62,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.files().stat_followed(&args.path)?.is_none() {
         return Err(ModuleError::failed("Path not found or not accessible."));
     }
+    // `setfacl` cannot examine a path that exists only in the plan.
+    let is_planned = host.files().is_new_in_plan(&args.path)?;
     let mut msg = "current acl".to_string();
     if args.state != State::Query {
         let entry = build_entry(args)?;
         msg = format!("{} is {}", entry.trim_start_matches("default:"), args.state.word());
         let option = if args.state == State::Present { "-m" } else { "-x" };
-        let test_output =
-            host.query(&Command::new(setfacl_argv(args, &["--test", option, &entry])))?;
-        let test_output = test_output.require_success("`setfacl` rejected the entry")?;
-        // `setfacl --test` prints `*` for an unchanged list.
-        if test_output.stdout_text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
+        if is_planned || would_change(args, host, option, &entry)? {
+            if entry.starts_with("default:") || entry.starts_with("d:") {
+                host.files().plan_default_acl(&args.path)?;
+            }
             let (before, after) = if args.state == State::Present {
                 (None, Some(entry.clone()))
             } else {
                 (Some(entry.clone()), None)
+            };
+            let before = if is_planned {
+                Value::unknown(format!("the ACL of {}", args.path.display()))
+            } else {
+                before.into()
             };
             let change = Change::new(Action::Update, "acl", args.path.display().to_string())
                 .field("entry", before, after);
@@ -85,10 +91,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )?;
         }
     }
+    if is_planned {
+        return Ok(Outcome::new().with_unknown("acl").with("msg", msg));
+    }
     let listed = host.query(&Command::new(getfacl_argv(args)))?.stdout_text();
     // Blank lines separate the files.
     let lines = listed.trim_end().lines().map(|line| Value::str(line.trim()));
     Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
+}
+
+fn would_change(
+    args: &Args,
+    host: &mut Host,
+    option: &str,
+    entry: &str,
+) -> Result<bool, ModuleError> {
+    let output = host.query(&Command::new(setfacl_argv(args, &["--test", option, entry])))?;
+    let output = output.require_success("`setfacl` rejected the entry")?;
+    // `setfacl --test` prints `*` for an unchanged list.
+    Ok(output.stdout_text().lines().any(|line| !line.trim_end().ends_with("*,*")))
 }
 
 /// Returns the `getfacl` command line that prints the ACLs that the task manages.

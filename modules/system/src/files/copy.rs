@@ -83,13 +83,13 @@ contract::arguments! {
         owner: Option<String>,
         /// The group, as a name or GID.
         group: Option<String>,
-        /// The user part of the SELinux context. Not applied; use `sefcontext`.
+        /// The user part of the SELinux context, or `_default` for the policy's.
         seuser: Option<String>,
-        /// The role part of the SELinux context. Not applied; use `sefcontext`.
+        /// The role part of the SELinux context, or `_default` for the policy's.
         serole: Option<String>,
-        /// The type part of the SELinux context. Not applied; use `sefcontext`.
+        /// The type part of the SELinux context, or `_default` for the policy's.
         setype: Option<String>,
-        /// The level part of the SELinux context. Not applied; use `sefcontext`.
+        /// The level part of the SELinux context, or `_default` for the policy's.
         selevel: Option<String>,
         /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an operator,
         /// exactly these attributes are set.
@@ -180,10 +180,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Formats JSON on one line as Python does, with a space after commas and colons.
+/// Formats JSON on one line as Python does: in ASCII, with a space after commas and colons.
 struct PythonJsonFormatter;
 
 impl Formatter for PythonJsonFormatter {
+    fn write_string_fragment<W: ?Sized + Write>(
+        &mut self,
+        out: &mut W,
+        fragment: &str,
+    ) -> std::io::Result<()> {
+        fragment.encode_utf16().try_for_each(|unit| match u8::try_from(unit) {
+            Ok(byte @ ..=b'~') => out.write_all(&[byte]),
+            _ => write!(out, "\\u{unit:04x}"),
+        })
+    }
     fn begin_array_value<W: ?Sized + Write>(
         &mut self,
         out: &mut W,
@@ -441,6 +451,7 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
     }
     if stat.kind == FileKind::File {
         host.inherit_secrecy(&path);
+        host.desired_metadata().source = Some(path.clone());
         let bytes = host.files().read_large(&path)?.unwrap_or_default();
         let mode = host.files().mode_without_acl(&path, &stat)?;
         return copy_one_file(

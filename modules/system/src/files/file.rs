@@ -5,6 +5,7 @@ use host::Host;
 use host::files::edit::whole_file::normalise_path;
 use host::files::encoding;
 use host::files::{DesiredPath, Entry, FileKind, Mode, Stat, display_path};
+use host::unstable::Creation;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
@@ -35,7 +36,7 @@ contract::arguments! {
         state: Option<State>,
         /// The link's target. For `state: link`, a relative path is relative to the link.
         src: Option<String>,
-        /// If true, also set the owner, group and mode of everything beneath a directory.
+        /// If true, also set the attributes of everything beneath a directory.
         recurse: bool = false,
         /// If true, create a link even if its target does not exist, or if it has to replace a file
         /// or an empty directory.
@@ -71,6 +72,7 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().creation = Creation::Inherited;
     if args.state == Some(State::Absent) && host.files().is_inaccessible(&args.path) {
         host.warn(format!(
             "Insufficient permissions to access {}. Treating as absent",
@@ -315,7 +317,8 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
         })?;
         let attribute_labels =
             [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::to_text)];
-        let attribute_labels: Vec<String> = attribute_labels.into_iter().flatten().collect();
+        let mut attribute_labels: Vec<String> = attribute_labels.into_iter().flatten().collect();
+        attribute_labels.extend(host.desired_metadata().context.parts().map(str::to_owned));
         if !attribute_labels.is_empty() {
             host.plan_recursive_change(&path, &attribute_labels.join(" "))?;
         }
@@ -338,30 +341,40 @@ fn set_attributes_recursively(
         let path = dir.join(name);
         let Some(stat) = host.files().stat(&path)? else { continue };
         if stat.kind == FileKind::Link {
+            // The link comes last, because it may not be trusted once it has its new owner.
+            if follow {
+                set_attributes_of_target(host, &path, desired, seen)?;
+            }
             host.files()
                 .converge(&path, &DesiredPath { follow: false, mode: None, ..desired.clone() })?;
-            if !follow {
-                continue;
-            }
-            // Following another user's symlink would let that user gain access to its target.
-            if let Some(untrusted_link) = host.files().find_unsafe_symlink(&path, true)? {
-                let (link, target) =
-                    (untrusted_link.link.display(), untrusted_link.target.display());
-                host.warn(format!("{link} is not followed: the link belongs to another user, who does not own its target {target}"));
-                continue;
-            }
-            let target = host.follow_symlink(&path)?;
-            let Some(target_stat) = host.files().stat(&target)? else { continue };
-            host.files().converge(&target, desired)?;
-            if target_stat.kind == FileKind::Directory {
-                set_attributes_recursively(host, &target, desired, follow, seen)?;
-            }
         } else {
             host.files().converge(&path, desired)?;
             if stat.kind == FileKind::Directory {
                 set_attributes_recursively(host, &path, desired, follow, seen)?;
             }
         }
+    }
+    Ok(())
+}
+
+/// Recursively sets the attributes of a symlink's target, if it exists.
+fn set_attributes_of_target(
+    host: &mut Host,
+    link: &Path,
+    desired: &DesiredPath,
+    seen: &mut BTreeSet<PathBuf>,
+) -> Result<(), ModuleError> {
+    // Following another user's symlink would let that user gain access to its target.
+    if let Some(untrusted_link) = host.files().find_unsafe_symlink(link, true)? {
+        let (link, target) = (untrusted_link.link.display(), untrusted_link.target.display());
+        host.warn(format!("{link} is not followed: the link belongs to another user, who does not own its target {target}"));
+        return Ok(());
+    }
+    let target = host.follow_symlink(link)?;
+    let Some(stat) = host.files().stat(&target)? else { return Ok(()) };
+    host.files().converge(&target, desired)?;
+    if stat.kind == FileKind::Directory {
+        set_attributes_recursively(host, &target, desired, true, seen)?;
     }
     Ok(())
 }
@@ -478,12 +491,13 @@ fn ensure_symlink(
         Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
     let to_create =
         DesiredPath { entry: Some(Entry::Link(PathBuf::from(&src))), ..DesiredPath::default() };
-    host.files().converge(&args.path, &to_create)?;
+    host.without_declared_context(|host| host.files().converge(&args.path, &to_create))?;
     let attributes = desired_attributes(args, false)?;
     let has_attributes = attributes.owner.is_some()
         || attributes.group.is_some()
         || attributes.mode.is_some()
-        || attributes.flags.is_some();
+        || attributes.flags.is_some()
+        || host.declares_context();
     let resolved_target = if args.follow && has_attributes {
         Some(host.files().resolve_symlinks(&args.path)?)
     } else {

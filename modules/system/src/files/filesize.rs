@@ -2,6 +2,7 @@
 
 use contract::{arguments, module};
 use host::files::{Content, DesiredPath, Entry, FileKind};
+use host::unstable::Creation;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -39,6 +40,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().creation = Creation::Inherited;
     if args.force && args.sparse {
         return Err(ModuleError::failed(
             "parameters values are mutually exclusive: force=true|sparse=true",

@@ -112,13 +112,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 });
             }
             remove(&release.join(&args.unfinished_filename), host)?;
-            host.files().converge(
-                &current,
-                &DesiredPath {
-                    entry: Some(Entry::Link(release.clone())),
-                    ..DesiredPath::default()
-                },
-            )?;
+            host.without_declared_context(|host| {
+                host.files().converge(
+                    &current,
+                    &DesiredPath {
+                        entry: Some(Entry::Link(release.clone())),
+                        ..DesiredPath::default()
+                    },
+                )
+            })?;
             if args.clean {
                 clean_releases(args, &releases, Some(&release), host)?;
             }

@@ -141,3 +141,19 @@ fn uos_server_and_its_cpe_name() {
         ("RedHat", "cpe:/o:uos:server:20")
     );
 }
+
+#[test]
+fn derived_distributions_have_the_release_file_of_their_family() {
+    for (os_release, expected) in [
+        ("ID=almalinux\n", ["RedHat", "/etc/redhat-release", ""]),
+        ("ID=ubuntu\nVERSION_CODENAME=noble\n", ["Debian", "/etc/os-release", "noble"]),
+        (
+            "ID=centos\nNAME=\"CentOS Stream\"\nVERSION=\"10 (Coughlan)\"\n",
+            ["CentOS", "/etc/centos-release", "Stream"],
+        ),
+    ] {
+        let facts = facts(os_release, None);
+        let names = ["distribution_file_variety", "distribution_file_path", "distribution_release"];
+        assert_eq!(names.map(|name| facts[name].as_str()), expected);
+    }
+}

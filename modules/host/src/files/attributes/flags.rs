@@ -1,6 +1,8 @@
 //! File attributes, as shown by `lsattr` and set by `chattr`.
 
 use crate::calls;
+use crate::files::metadata::context::SecurityContext;
+use crate::files::metadata::xattrs;
 use crate::files::{FileKind, Files, Stat, system};
 use crate::overlay::OverlayEntry;
 use protocol::arguments::{ArgumentType, FromValue};
@@ -142,8 +144,8 @@ impl Files<'_> {
     /// SELinux.
     pub fn selinux_context(&mut self, path: &Path) -> Option<Vec<String>> {
         let resolved = self.resolve_symlinks(path).ok()?;
-        // The level may itself contain colons.
-        Some(system::read_selinux_label(&resolved)?.splitn(4, ':').map(str::to_owned).collect())
+        let context = SecurityContext::parse(&xattrs::read_label(&resolved)?);
+        Some(context.parts().map(str::to_owned).collect())
     }
 
     /// Returns the inode's generation number, or `None` if the file system has none.

@@ -29,7 +29,7 @@ impl Host {
     }
 
     /// Adds the return values `uid`, `gid`, `owner`, `group`, `mode`, `size` and `state`, if `path`
-    /// exists.
+    /// exists. With SELinux, also adds `secontext`.
     pub fn with_path_info(
         &mut self,
         path: &Path,
@@ -53,6 +53,14 @@ impl Host {
             .with("mode", format_mode(stat.mode))
             .with("state", state_name(&stat))
             .with("size", size);
+        if crate::selinux::is_enabled() {
+            let resolved = self.files().resolve(path, false)?;
+            let context = match self.files().context_of(&resolved, &stat).to_text() {
+                None if !self.live => Value::unknown("secontext"),
+                context => context.into(),
+            };
+            outcome = outcome.with("secontext", context);
+        }
         self.mark_uncertain_values(path, &mut outcome.returns);
         Ok(outcome)
     }

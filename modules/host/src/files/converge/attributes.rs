@@ -22,8 +22,11 @@ impl Files<'_> {
     ) -> Result<Attributes, ModuleError> {
         let is_directory = kind == FileKind::Directory;
         let umask = system::umask();
-        let base_mode =
-            before.map_or(if is_directory { 0o777 } else { 0o666 } & !umask, |stat| stat.mode);
+        let base_mode = match (before, &desired.mode) {
+            (Some(stat), _) => stat.mode,
+            (None, Some(Mode::Bits(_))) => 0,
+            (None, _) => self.default_mode(resolved, kind),
+        };
         let (effective_uid, effective_gid) =
             (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
         let (owner, group) = self.resolve_owner_and_group(desired);
@@ -138,6 +141,11 @@ impl Files<'_> {
         {
             let new_value = match &desired.mode {
                 Some(Mode::Symbolic(_)) if assumed.mode => old_value(true, Value::Null),
+                mode if before.is_none()
+                    && let Some(acl) = self.pending_default_acl(resolved, kind, mode.as_ref()) =>
+                {
+                    Value::unknown(acl)
+                }
                 _ => format_mode(after.mode).into(),
             };
             change = change.field(
@@ -185,6 +193,7 @@ impl Files<'_> {
                 change = change.field(name, before, after);
             }
         }
+        let change = self.with_metadata_fields(change, resolved, before, kind)?;
         match after.flags {
             Some(flags) => self.with_flags(change, resolved, before, flags),
             None => Ok(change),

@@ -72,7 +72,7 @@ impl Files<'_> {
             }
             // A symlink to a directory is accepted as a directory.
             Some(_)
-                if !has_attributes(desired)
+                if !self.has_attributes(desired)
                     && self
                         .stat_followed(path)?
                         .is_some_and(|stat| stat.kind == FileKind::Directory) =>
@@ -174,6 +174,7 @@ impl Files<'_> {
             let old_target =
                 old.and_then(|stat| stat.target.as_ref()).map(|t| t.display().to_string());
             let change = change.field("target", old_target, target.display().to_string());
+            let change = self.with_metadata_fields(change, &resolved, old, FileKind::Link)?;
             steps.push(FileStep {
                 resolved: resolved.clone(),
                 change,
@@ -183,7 +184,7 @@ impl Files<'_> {
         }
         if desired.follow {
             let target_path = resolved.parent().unwrap_or(Path::new("/")).join(target);
-            if has_attributes(desired) && self.stat_followed(&target_path)?.is_some() {
+            if self.has_attributes(desired) && self.stat_followed(&target_path)?.is_some() {
                 steps.extend(self.attribute_steps(&target_path, desired)?);
             }
         } else if steps.is_empty() {
@@ -213,7 +214,7 @@ impl Files<'_> {
             .as_ref()
             .is_some_and(|stat| self.is_same_file(&resolved, stat, &resolved_source, &source_stat))
         {
-            return if has_attributes(desired) {
+            return if self.has_attributes(desired) {
                 self.attribute_steps(path, desired)
             } else {
                 Ok(Vec::new())
@@ -225,7 +226,7 @@ impl Files<'_> {
         let change = Change::new(action, "link", display_path(path))
             .field("state", state_name(before.as_ref()), "hard")
             .field("target", Value::Null, source.display().to_string());
-        let change = if has_attributes(desired) {
+        let change = if self.has_attributes(desired) {
             self.with_attribute_fields(
                 change,
                 &resolved_source,
@@ -336,16 +337,17 @@ impl Files<'_> {
             && self.read(resolved).ok() == self.read(resolved_source).ok();
         same_inode || is_planned_copy || resolved == resolved_source
     }
-}
 
-fn has_attributes(desired: &DesiredPath) -> bool {
-    let DesiredPath { owner, group, mode, times, flags, .. } = desired;
-    owner.is_some()
-        || group.is_some()
-        || mode.is_some()
-        || flags.is_some()
-        || times.0.is_some()
-        || times.1.is_some()
+    fn has_attributes(&self, desired: &DesiredPath) -> bool {
+        let DesiredPath { owner, group, mode, times, flags, .. } = desired;
+        owner.is_some()
+            || group.is_some()
+            || mode.is_some()
+            || flags.is_some()
+            || times.0.is_some()
+            || times.1.is_some()
+            || self.host.declares_context()
+    }
 }
 
 fn change_kind(kind: FileKind) -> &'static str {

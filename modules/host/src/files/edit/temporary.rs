@@ -67,9 +67,10 @@ impl Host {
 }
 
 /// Returns a shell script that pipes the output of the program `"$@"` through the filter
-/// `compressor` into the file `$0`. The file is replaced atomically, and keeps its owner and mode.
+/// `compressor` into the file `$0`. The file is replaced atomically, and keeps its owner, mode and
+/// SELinux context.
 pub fn dump_to_file_script(compressor: &str) -> String {
-    let copy_attributes = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
+    let copy_attributes = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; [ ! -e /sys/fs/selinux/enforce ] || chcon --reference="$0" -- "$new"; } 2>/dev/null"#;
     // Write to a device directly instead of replacing it. Use `mktemp`, because a predictable name
     // could be replaced by a symlink.
     let create_temporary =

@@ -1,6 +1,7 @@
 //! Rewrites whole files, with validation, backups and symlink resolution.
 
 use crate::Host;
+use crate::files::metadata::context::PART_NAMES;
 use crate::files::{Content, DesiredPath, Entry, FileKind};
 use crate::large_content::LargeContent;
 use formats::digest;
@@ -116,10 +117,11 @@ impl Host {
     }
 
     /// Appends Ansible's `ownership, perms or SE linux context changed` to an edit's message if a
-    /// recorded update changes mode, owner, group or attributes.
+    /// recorded update changes mode, owner, group, attributes or context.
     pub fn append_attributes_message(&self, message: String) -> String {
         let is_attribute = |field: &Field| {
             matches!(field.name.as_str(), "mode" | "owner" | "group" | "attributes")
+                || PART_NAMES.contains(&field.name.as_str())
         };
         let changed = self.changes().iter().any(|change| {
             change.action == Action::Update && change.fields.iter().any(is_attribute)

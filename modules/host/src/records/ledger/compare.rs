@@ -14,6 +14,7 @@ use crate::accounts::{parse_group, parse_passwd};
 use crate::files::attributes::path_info::format_mode;
 use crate::files::content::desired::{AS_DECLARED, display_content};
 use crate::files::edit::crontabs::Crontab;
+use crate::files::metadata::context::{PART_NAMES, SecurityContext};
 use crate::files::private_text::TextSource;
 use crate::files::{FileKind, Stat, encoding};
 use crate::overlay::OverlayEntry;
@@ -275,8 +276,8 @@ impl ResourceRecord {
     }
 }
 
-/// Returns the change that would restore a path, if its declared `aspects` (content, mode, owner or
-/// group) differ from its record. `task` is the last task that declared it.
+/// Returns the change that would restore a path, if its declared `aspects` (such as content
+/// or mode) differ from its record. `task` is the last task that declared it.
 pub(super) fn path_difference(
     host: &mut Host,
     path: &Path,
@@ -344,6 +345,15 @@ pub(super) fn path_difference(
                 host.account_lookup().group_name(found.gid)?,
                 host.account_lookup().group_name(recorded.gid)?,
             );
+        }
+    }
+    if let Some(recorded) = entry.context.as_ref().filter(|_| crate::selinux::is_enabled()) {
+        let current = host.files().context_of(path, &found).select(aspects.context);
+        let parts = current.0.into_iter().zip(SecurityContext::parse(recorded).0);
+        for (name, (current, recorded)) in PART_NAMES.into_iter().zip(parts) {
+            if current.is_some() && current != recorded {
+                change = change.field(name, current, recorded);
+            }
         }
     }
     Ok((!change.fields.is_empty()).then_some(change))

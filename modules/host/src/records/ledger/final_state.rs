@@ -11,6 +11,7 @@ use super::replay::{self, ModuleRegistry};
 use super::tracker::{Declaration, size_and_mtime};
 use crate::Host;
 use crate::files::FileKind;
+use crate::files::metadata::context::SecurityContext;
 use formats::digest;
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
@@ -197,6 +198,12 @@ impl<'r> RunActivity<'r> {
             uid: choose(declared_aspects.owner, current.uid, old.uid),
             gid: choose(declared_aspects.group, current.gid, old.gid),
         });
+        if declared_aspects.context.contains(&true) {
+            let current = host.files().context_of(path, &found);
+            let old =
+                entry.context.as_deref().map_or_else(|| current.clone(), SecurityContext::parse);
+            entry.context = current.select(declared_aspects.context).or(&old).to_text();
+        }
         match found.kind {
             FileKind::Link if activity.sets_content || activity.is_created => {
                 entry.content =

@@ -4,6 +4,7 @@ use super::generations::RunOutcome;
 use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
 use super::verdict::Verdict;
+use crate::files::metadata::context::PART_NAMES;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
 use protocol::ledger::TaskOwner;
@@ -159,6 +160,9 @@ pub(super) struct ResourceRecord {
     pub(super) file_stamp: Option<String>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) permissions: Option<Permissions>,
+    /// The SELinux context, if a task declares a part of it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) context: Option<String>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) profile: Option<UserProfile>,
     /// The components of the path that contain a secret. The file has digests in their place.
@@ -355,6 +359,9 @@ pub(super) struct ManagedProperties {
     pub(super) owner: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) group: bool,
+    /// The SELinux user, role, type and level.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) context: [bool; 4],
 }
 
 /// Identifies a recorded task in reports.
@@ -588,6 +595,7 @@ impl std::ops::BitOrAssign for ManagedProperties {
         self.mode |= other.mode;
         self.owner |= other.owner;
         self.group |= other.group;
+        self.context = std::array::from_fn(|at| self.context[at] || other.context[at]);
     }
 }
 
@@ -600,7 +608,7 @@ impl ManagedProperties {
             "mode" => self.mode,
             "owner" => self.owner,
             "group" => self.group,
-            _ => false,
+            _ => PART_NAMES.into_iter().zip(self.context).any(|part| part == (field, true)),
         }
     }
 }

@@ -559,6 +559,7 @@ impl Host {
             Some(Entry::Absent) | None => found.unwrap_or(FileKind::File),
         };
         let is_secret = desired.secret || self.secret;
+        let context = self.metadata().context.mask();
         let Some(tracker) = self.tracker() else { return Ok(()) };
         tracker.declaration.links.extend(links.iter().map(|(link, _)| ResourceId::of_path(link)));
         let owns_files = tracker.traits.owns_files;
@@ -578,6 +579,7 @@ impl Host {
                 mode,
                 owner: desired.owner.is_some(),
                 group: desired.group.is_some(),
+                context,
             };
         }
         Ok(())

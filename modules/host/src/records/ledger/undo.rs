@@ -19,6 +19,7 @@ mod restore;
 mod retention;
 mod secrecy;
 mod store;
+mod xattr_fields;
 
 pub use messages::{
     LedgerRun, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits, UndoRecording,

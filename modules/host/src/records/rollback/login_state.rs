@@ -1,7 +1,7 @@
 //! Snapshots of everything that affects login access, compared before and after commands whose
 //! effects are unknown.
 
-use super::restore_commands::{RollbackPhase, RollbackStep};
+use super::restore_commands::{RollbackPhase, RollbackStep, read_label, restore_label};
 use crate::Host;
 use crate::command::quoted;
 use crate::records::ledger::removal_check::save_last_copy_commands;
@@ -55,15 +55,17 @@ struct PathSnapshot {
     /// Detects writes without reading the file.
     stamp: [i64; 4],
     uid_gid_mode: [u32; 3],
+    label: Option<String>,
     is_directory: bool,
     content: Option<Arc<Vec<u8>>>,
 }
 
 impl PathSnapshot {
-    /// Returns true if both snapshots have the same owner, group, mode, type and content.
+    /// Returns true if both snapshots have the same owner, group, mode, label, type and content.
     fn same_as(&self, other: &PathSnapshot) -> bool {
         (self.uid_gid_mode, self.is_directory, &self.content)
             == (other.uid_gid_mode, other.is_directory, &other.content)
+            && self.label == other.label
     }
 
     /// Snapshots a path's owner, mode and content. Reuses the content of the earlier snapshot
@@ -81,6 +83,7 @@ impl PathSnapshot {
         PathSnapshot {
             stamp,
             uid_gid_mode,
+            label: read_label(path),
             is_directory: meta.is_dir(),
             content: cached_content.unwrap_or_else(read),
         }
@@ -242,8 +245,10 @@ impl PathSnapshot {
         number: usize,
     ) -> Result<String, ModuleError> {
         let ([uid, gid, mode], name) = (self.uid_gid_mode, quoted(name));
-        let set_owner_and_mode =
-            |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
+        let set_owner_and_mode = |name: &str| {
+            format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}")
+                + &restore_label(self.label.as_deref(), name)
+        };
         let Some(content) = &self.content else {
             let mkdir =
                 if self.is_directory { format!("mkdir -p -- {name}; ") } else { String::new() };

@@ -183,10 +183,11 @@ impl Host {
         };
         if stat.is_dir() && change.action != Action::Delete {
             return Ok(format!(
-                "chown {}:{} -- {name}; chmod {:o} -- {name}",
+                "chown {}:{} -- {name}; chmod {:o} -- {name}{}",
                 stat.uid(),
                 stat.gid(),
-                stat.mode() & 0o7777
+                stat.mode() & 0o7777,
+                restore_label(read_label(Path::new(&change.name)).as_deref(), &name)
             ));
         }
         // Writes follow the link, so it is the target that changes.
@@ -209,6 +210,22 @@ impl Host {
             "cp -a -- {{folder}}/{number} {temporary_path} && mv -f -- {temporary_path} {name}"
         ))
     }
+}
+
+/// Returns the SELinux context of a path or its link's target, if SELinux is enabled.
+pub(super) fn read_label(path: &Path) -> Option<String> {
+    if !crate::selinux::is_enabled() {
+        return None;
+    }
+    crate::files::metadata::xattrs::read_label(&path.canonicalize().ok()?)
+}
+
+/// Returns the suffix of a shell command that restores an SELinux context. It cannot fail, because
+/// some file systems have no labels.
+pub(super) fn restore_label(label: Option<&str>, quoted_path: &str) -> String {
+    label.map_or_else(String::new, |label| {
+        format!(" && (chcon -- {} {quoted_path} || :)", quoted(label))
+    })
 }
 
 fn field<'a>(change: &'a Change, name: &str) -> Option<&'a Field> {

@@ -17,6 +17,12 @@ const PATH_FIELDS: &[&str] = &[
     "modified",
     "time",
     "acl",
+    "seuser",
+    "serole",
+    "setype",
+    "selevel",
+    "secontext",
+    "xattrs",
     DIRECTORY_CONTENTS_FIELD,
 ];
 
@@ -91,6 +97,7 @@ kinds! {
     DebconfAnswer("answer", &["value", "seen"]);
     Diversion("diversion", &[]).open();
     VersionLock("version lock", &["state"]);
+    ModuleStream("module stream", &["stream"]);
     RpmKey("rpm key", &["state"]);
     SubscriptionRepository("subscription repository", &["state"]);
     Snap("snap", &[]).open().runs_code();
@@ -131,7 +138,7 @@ kinds! {
     Locale("locale", &["state"]);
     Alternative("alternative", &["state", "path", "mode", "priority", "subcommands"]);
     MacosDefault("default", &["value"]);
-    Selinux("SELinux", &["mode"]);
+    Selinux("SELinux", &["mode", "at boot"]);
     SelinuxBoolean("SELinux boolean", &["state"]);
     SelinuxFileContext("SELinux file context", &["context", "equal to"]);
     SelinuxPort("SELinux port", &["type"]);

@@ -10,6 +10,7 @@ use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
+use host::unstable::Creation;
 use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -79,6 +80,7 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().creation = Creation::Inherited;
     if let Some(path) = &args.creates
         && host.files().stat_followed(path)?.is_some()
     {
@@ -111,7 +113,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let is_zip = archive.handler == "ZipArchive";
     let options = Options::parse(&args.extra_opts, is_zip, &archive_name)?;
-    let members = selection::select_and_rename(
+    let selection::Selection { members, includes_dest } = selection::select_and_rename(
         archive.members,
         &stored_names,
         args,
@@ -137,6 +139,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let ignores_archive_mode = existing_directories.contains(&member.path);
         extract_member(args, host, member, &options, ignores_archive_mode)?;
+    }
+    let has_attributes = args.owner.is_some()
+        || args.group.is_some()
+        || args.mode.is_some()
+        || host.declares_context();
+    if includes_dest && has_attributes {
+        host.files().converge(&args.dest, &args.desired())?;
     }
     let outcome = Outcome::new()
         .with("handler", archive.handler)

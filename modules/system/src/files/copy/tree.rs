@@ -5,6 +5,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use host::Host;
 use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
+use host::unstable::{Creation, SecurityContext};
 use protocol::arguments::FromValue;
 use protocol::listing::{Listing, ListingEntry, ListingEntryKind, is_safe_relative_path};
 use protocol::outcome::{ModuleError, Outcome};
@@ -179,6 +180,9 @@ fn create_missing_directory(args: &Args, host: &mut Host, path: &Path) -> Result
     let mut desired = directory_attributes(args);
     if host.files().stat_followed(path)?.is_some() {
         (desired.owner, desired.group, desired.mode) = (None, None, None);
+        return host
+            .without_declared_context(|host| host.files().converge(path, &desired))
+            .map(drop);
     }
     host.files().converge(path, &desired).map(|_| ())
 }
@@ -221,7 +225,14 @@ pub(super) fn copy_host_directory(
     // As in Ansible, the top directory gets `directory_mode` even if it exists.
     desired.mode = args.directory_mode.clone().or(desired.mode);
     host.files().converge(dest, &desired)?;
-    copy_items(args, host, dest, items)
+    // Likewise, only the top directory gets the declared context. New entries inherit it.
+    host.with_metadata(
+        |metadata| {
+            metadata.context = SecurityContext::default();
+            metadata.creation = Creation::Inherited;
+        },
+        |host| copy_items(args, host, dest, items),
+    )
 }
 
 /// Copies the entries of `_tree` to `dest` and returns the task's result.
@@ -302,6 +313,7 @@ fn copy_item(
         ItemKind::File(content) => content,
         ItemKind::CopyOf(source) => {
             host.inherit_secrecy(&source);
+            host.desired_metadata().source = Some(source.clone());
             let content = Content::of(host.files().read_large(&source)?.unwrap_or_default());
             let existing = if args.follow {
                 host.files().stat_followed(&path)?

@@ -299,7 +299,7 @@ pub(crate) fn create_parents(host: &mut Host, path: &Path) -> Result<(), ModuleE
             entry: Some(host::files::Entry::Directory),
             ..Default::default()
         };
-        host.files().converge(parent, &directory)?;
+        host.without_declared_context(|host| host.files().converge(parent, &directory))?;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use super::model::{
     CONTENT_FIELD, ContentOrigin, Fields, OVER_LIMIT_REASON, Record, State, UnrecordedPath, fields,
 };
 use super::resource::Resource;
-use super::store;
+use super::{store, xattr_fields};
 use crate::calls::io_error_message;
 use indexmap::{IndexMap, IndexSet};
 use protocol::ledger::TaskOwner;
@@ -216,6 +216,8 @@ impl History {
                     .and_then(|resource_history| resource_history.transitions.last_mut())
                 {
                     last.was_absent |= state.is_none();
+                    // Every record lists all extended attributes.
+                    last.after.iter_mut().flatten().for_each(xattr_fields::remove_all);
                     last.after = Some(merge_states(last.after.take().flatten(), &state));
                 }
             }
@@ -267,6 +269,14 @@ impl History {
                     // A new password must not prevent restoring the shell.
                     before.retain(|name, value| after.get(name) != Some(&*value));
                     after.retain(|name, _| before.contains_key(name));
+                }
+                match &mut transition.after {
+                    Some(after) => xattr_fields::keep_changed(
+                        &mut transition.before,
+                        after,
+                        transition.was_absent,
+                    ),
+                    None => transition.before.iter_mut().for_each(xattr_fields::remove_all),
                 }
                 transition.after.as_ref() != Some(&transition.before)
             });

@@ -2,8 +2,10 @@
 
 use super::model::{CONTENT_FIELD, Fields, State, fields};
 use super::resource::Resource;
+use super::xattr_fields;
 use crate::calls::io_error_message;
 use crate::files::edit::crontabs::Crontab;
+use crate::files::metadata::xattrs_to_record;
 use crate::files::{FileKind, encoding};
 use crate::records::ledger::model::to_path;
 use crate::records::ledger::tracker::size_and_mtime;
@@ -113,6 +115,10 @@ fn observe_path(
         ("uid", stat.uid.to_string()),
         ("gid", stat.gid.to_string()),
     ]);
+    // An entry that exists only in a plan has no inode.
+    if stat.inode != 0 {
+        state.extend(xattr_fields::encode(xattrs_to_record(resolved, stat.kind)?));
+    }
     if let Some(target) = &stat.target {
         state.insert(
             "target".into(),

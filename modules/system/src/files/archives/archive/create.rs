@@ -8,6 +8,7 @@ use host::Host;
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, FileKind, Stat, display_path};
 use host::system::mount_table::is_same_file;
+use host::unstable::Creation;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -69,6 +70,7 @@ struct Sources {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().creation = Creation::Inherited;
     let sources = Sources::from_args(args, host)?;
     let dest = match &args.dest {
         Some(dest) => host.follow_symlink(dest)?,

@@ -12,6 +12,13 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
+/// The members to extract.
+pub(super) struct Selection {
+    pub(super) members: Vec<Member>,
+    /// True if a member corresponds to `dest` itself, such as `./` or a stripped top directory.
+    pub(super) includes_dest: bool,
+}
+
 /// Returns the selected members with their paths below `dest`. `stored_names` are the names exactly
 /// as the archive has them, which matters because `--strip-components` counts a leading `./`.
 pub(super) fn select_and_rename(
@@ -20,7 +27,7 @@ pub(super) fn select_and_rename(
     args: &Args,
     options: &Options,
     archive_name: &str,
-) -> Result<Vec<Member>, ModuleError> {
+) -> Result<Selection, ModuleError> {
     let with_wildcards =
         MatchOptions { wildcards: options.matching.wildcards.or(Some(true)), ..options.matching };
     let included: Vec<_> =
@@ -31,6 +38,7 @@ pub(super) fn select_and_rename(
         members.iter().map(|member| member.path.clone()).zip(stored_names).collect();
     let mut unmatched: Vec<&NamePattern> = options.members.iter().collect();
     let mut selected = Vec::new();
+    let mut includes_dest = false;
     for (member, stored_name) in members.into_iter().zip(stored_names) {
         let names = [path_to_text(stored_name), path_to_text(&member.path)];
         let matches = |pattern: &NamePattern| names.iter().any(|name| pattern.matches(name));
@@ -45,6 +53,7 @@ pub(super) fn select_and_rename(
         }
         let Some(path) = destination_path(stored_name, NameKind::Member, options, archive_name)?
         else {
+            includes_dest |= options.top_level.is_none();
             continue;
         };
         let kind = match member.kind {
@@ -73,7 +82,7 @@ pub(super) fn select_and_rename(
         )));
     }
     // New names can put a member below a symlink that it was not below in the archive.
-    check_symlinks(selected, archive_name)
+    Ok(Selection { members: check_symlinks(selected, archive_name)?, includes_dest })
 }
 
 /// Returns the path below `dest` for a stored name, or `None` if the name becomes empty.

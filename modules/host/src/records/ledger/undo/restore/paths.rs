@@ -8,6 +8,7 @@ use crate::records::ledger::storage;
 use crate::records::ledger::undo::history::{ResourceHistory, RestoreTarget};
 use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, State, field};
 use crate::records::ledger::undo::resource::Resource;
+use crate::records::ledger::undo::xattr_fields;
 use protocol::arguments::FromValue;
 use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
@@ -225,7 +226,11 @@ impl<'a> Restorer<'a> {
             // The restored text was not private, even if the current text is.
             self.host.set_text_source(TextSource::Task, history.hides_diff);
         }
-        self.host.files().converge(path, &desired)?;
+        let restored = xattr_fields::decode(wanted, |name| history.has_field(name));
+        self.host.with_metadata(
+            |metadata| metadata.restored = restored,
+            |host| host.files().converge(path, &desired),
+        )?;
         require_fully_restored(&target)
     }
 }
