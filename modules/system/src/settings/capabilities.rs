@@ -1,5 +1,7 @@
 //! The `capabilities` module: manages the Linux capabilities of executables.
 
+mod text;
+
 use contract::{arguments, module};
 use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
@@ -7,8 +9,8 @@ use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
-use std::collections::BTreeMap;
 use std::path::PathBuf;
+use text::Capabilities;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
@@ -17,7 +19,8 @@ arguments! {
         @no_leading_dash ["capability"];
         /// Path of the executable.
         path ["key"]: PathBuf,
-        /// Capability with its operator and flags, such as `cap_net_bind_service+ep`.
+        /// Capabilities in `setcap` syntax, such as `cap_net_bind_service+ep` or
+        /// `cap_net_raw,cap_net_admin=eip`.
         capability ["cap"]: String,
         /// Whether the file should have the capability.
         state: State = State::Present,
@@ -40,9 +43,6 @@ module! {
     examples: [r#"{"path": "/usr/bin/web", "capability": "cap_net_bind_service+ep"}"#],
 }
 
-/// Flags by capability.
-type Capabilities = BTreeMap<String, String>;
-
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("setcap") {
         return Err(
@@ -57,40 +57,30 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         });
     }
     let requested = args.capability.trim().to_lowercase();
-    let (name, flags) = requested.split_once(['=', '+']).unwrap_or((&requested, ""));
-    if flags.is_empty() && args.state == State::Present {
+    if !requested.contains(text::OPERATORS) && args.state == State::Present {
         let failure = Failure::new(format!(
             "Couldn't find operator (one of: ['=', '-', '+']) in `{requested}`"
         ));
-        return Err(failure.hint(format!("e.g. `{name}+ep`")).into());
+        return Err(failure.hint(format!("e.g. `{requested}+ep`")).into());
     }
-    let wanted =
-        if args.state == State::Present { Value::from(sort_flags(flags)) } else { Value::Null };
+    let declared = Capabilities::parse(&requested).map_err(ModuleError::failed)?;
+    let names = text::names_in(&requested);
+    let declared = if args.state == State::Present { declared } else { Capabilities::default() };
+    let wanted = Value::from(declared.describe(&names));
     let read = |host: &mut Host| {
-        Ok::<_, ModuleError>(parse_getcap(
-            &host
-                .query(&Command::new(["getcap", &path]))?
-                .require_success("`getcap` failed")?
-                .stdout_text(),
-        ))
+        if host.files().is_planned_without_capabilities(&args.path)? {
+            return Ok(Capabilities::default());
+        }
+        let output = host.query(&Command::new(["getcap", &path]))?;
+        let line = output.require_success("`getcap` failed")?.stdout_text();
+        Capabilities::parse(line.strip_prefix(&path).unwrap_or_default())
+            .map_err(ModuleError::failed)
     };
-    let mut capabilities = read(host)?;
-    let observe = |host: &mut Host| Ok(read(host)?.remove(name).map_or(Value::Null, Value::from));
-    match args.state {
-        State::Present => capabilities.insert(name.to_string(), sort_flags(flags)),
-        State::Absent => capabilities.remove(name),
-    };
-    let text = capabilities
-        .iter()
-        .map(|(name, flags)| format!("{name}={flags}"))
-        .collect::<Vec<_>>()
-        .join(" ");
-    let command = if capabilities.is_empty() {
-        Command::new(["setcap", "-r", &path])
-    } else {
-        Command::new(["setcap", &text, &path])
-    };
-    let label = format!("{name} of {path}");
+    let observe = |host: &mut Host| Ok(Value::from(read(host)?.describe(&names)));
+    let all = read(host)?.replace(&names, declared).to_text();
+    let command = Command::new(["setcap", if all.is_empty() { "-r" } else { &all }, &path]);
+    let label =
+        format!("{} of {path}", requested.split(text::OPERATORS).next().unwrap_or_default());
     host.converge_setting(
         Setting { kind: "capability", name: &label, field: "flags" },
         &wanted,
@@ -100,28 +90,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("state", args.state.word()))
 }
 
-fn sort_flags(flags: &str) -> String {
-    let mut letters: Vec<char> = flags.chars().collect();
-    letters.sort_unstable();
-    letters.into_iter().collect()
-}
-
-/// Parses the output of `getcap`: `PATH cap_a,cap_b=ep cap_c+i`, or `PATH = cap_a+ep` in older
-/// versions.
-fn parse_getcap(text: &str) -> Capabilities {
-    let clauses = text
-        .lines()
-        .next()
-        .unwrap_or_default()
-        .split_whitespace()
-        .filter(|word| word.starts_with("cap_"));
-    let mut found = Capabilities::new();
-    for (names, flags) in clauses.filter_map(|clause| clause.split_once(['=', '+'])) {
-        found.extend(names.split(',').map(|name| (name.to_string(), sort_flags(flags))));
-    }
-    found
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -129,22 +97,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn reads_what_getcap_prints() {
-        for text in [
-            "/srv/l cap_chown,cap_net_raw=ep\n",
-            "/srv/l = cap_chown,cap_net_raw+ep\n",
-            "/srv/l cap_chown=pe cap_net_raw=ep",
-        ] {
-            let found = parse_getcap(text);
-            assert_eq!(
-                found.into_iter().collect::<Vec<_>>(),
-                [("cap_chown", "ep"), ("cap_net_raw", "ep")].map(|(a, b)| (a.into(), b.into()))
-            );
-        }
-        assert!(parse_getcap("").is_empty());
-    }
 
-    #[test]
     fn removing_one_capability_keeps_others() {
         let mut harness = ModuleHarness::new();
         harness.install_program("getcap", "#!/bin/sh\necho \"$1 $(cat \"${0%/*}/all\")\"\n");
