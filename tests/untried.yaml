@@ -11,7 +11,7 @@
 "package *": passed to the module for the host's package manager
 "raw *": "`engine check` reports that `raw` ignores `creates` and `removes`"
 "shell expand_argument_vars": only `command` has it; both share one list
-"stat get_selinux_context": accepted without effect; contexts are not looked up
+"stat get_selinux_context": only the SELinux guest has contexts
 
 # Accepted without effect.
 "openssh_keypair backend": accepted without effect; programs on the host generate the keys

@@ -55,7 +55,7 @@ rm -rf /var/cache/apt/archives/*.deb
 apt-get -q check"#;
 
 /// Waits until no other process is building the image or layer with this name.
-fn lock(name: &str) -> Result<File, Error> {
+pub(super) fn lock(name: &str) -> Result<File, Error> {
     let directory = cache_dir();
     std::fs::create_dir_all(&directory).map_err(io_error(&directory))?;
     let path = directory.join(format!("{name}.lock"));
@@ -64,7 +64,7 @@ fn lock(name: &str) -> Result<File, Error> {
     Ok(file)
 }
 
-fn digest(text: &str) -> String {
+pub(super) fn digest(text: &str) -> String {
     Sha256::digest(text).iter().take(4).map(|b| format!("{b:02x}")).collect()
 }
 

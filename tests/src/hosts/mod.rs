@@ -10,6 +10,7 @@ mod image;
 mod kind;
 mod machine;
 mod partition;
+mod selinux_guest;
 mod transport;
 
 use crate::program::repository_root;
@@ -25,6 +26,7 @@ pub use cloud_image::cloud_image;
 pub use image::{CAROLS_PASSWORD, prepare};
 pub use kind::Kind;
 pub use partition::Partition;
+pub use selinux_guest::SelinuxGuest;
 
 /// How many sets of hosts may exist at once.
 const MAX_SETS: u8 = 16;

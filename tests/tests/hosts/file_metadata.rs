@@ -1,0 +1,70 @@
+//! Extended attributes, capabilities, ACLs and owners, through plan, apply and undo.
+
+use tests::Program;
+use tests::tasks::HostFixture;
+
+const SETUP: &str = "set -e; cd /srv
+mkdir team gone app tree release
+for file in team/plain gone/file outside release/file; do echo old >$file; done
+for file in edited chowned listed; do echo old >$file; setcap cap_net_raw+ep $file; done
+for file in edited gone gone/file outside; do setfattr -n user.tier -v gold $file; done
+setfattr -n security.selinux -v system_u:object_r:bin_t:s0 edited gone/file
+setfacl -m u:daemon:r edited gone/file
+setfacl -d -m u:daemon:rwx,o::- team gone
+ln -s ../outside tree/link
+tar -cf /opt/release.tar release";
+
+const FILE_TASKS: &str = "
+- lineinfile: {path: /srv/edited, line: new}
+- lineinfile: {path: /srv/team/plain, line: new}
+- file: {path: /srv/chowned, owner: daemon}
+- file: {path: /srv/team/a/b, state: directory}
+- file: {path: /srv/team/a/touched, state: touch, access_time: preserve, modification_time: preserve}
+- copy: {src: /srv/outside, dest: /srv/copied, remote_src: true}
+- file: {path: /srv/gone, state: absent}
+- file: {path: /srv/tree, recurse: true, owner: daemon}
+- unarchive: {src: /opt/release.tar, remote_src: true, dest: /srv/app, group: adm, extra_opts: [--strip-components=1]}
+";
+
+/// Each task depends on metadata that an earlier one changes.
+const DEPENDENT_TASKS: &str = "
+- file: {path: /srv/shared, state: directory}
+- acl: {path: /srv/shared, entry: 'default:group:adm:rwx', state: present}
+- file: {path: /srv/shared/inbox, state: directory}
+- file: {path: /srv/chowned, owner: daemon}
+- capabilities: {path: /srv/chowned, capability: cap_net_raw=+pe}
+- capabilities: {path: /srv/listed, capability: 'cap_kill,cap_chown+ep'}
+- copy: {dest: /srv/names.json, content: [Zoë 😀]}
+";
+
+const STATE: &str = "cd /srv; for path in $(find * | LC_ALL=C sort); do
+  echo $(stat -c '%n %a %U:%G' $path; getcap $path | cut -d' ' -f2-; getfacl -cEsP $path
+    getfattr -hd -m '^user|selinux' $path | grep =)
+done";
+
+#[test]
+#[ignore = "needs test hosts"]
+fn metadata_is_kept_inherited_and_restored() {
+    let host = HostFixture::new(&["acl", "attr", "libcap2-bin"]);
+    let apply_saved_plan = |tasks| {
+        let plan = host.engine(&["plan", "--out", "plan.json"], tasks).expect_exit(0);
+        Program::engine(["apply", "plan.json"], host.path(), host.path()).run().expect_exit(0);
+        host.engine(&["plan", "--detailed-exitcode"], tasks).expect_exit(0);
+        plan.out + &plan.err
+    };
+    host.sh(SETUP);
+    let before = host.sh(STATE);
+    let plan = apply_saved_plan(FILE_TASKS);
+    assert!(plan.contains("/srv/chowned loses its capabilities"), "{plan}");
+    insta::assert_snapshot!("applied", host.sh(STATE));
+
+    // An attribute that someone else has set neither prevents the undo nor is reverted by it.
+    host.sh("setfattr -n user.later -v 1 /srv/edited /srv/copied");
+    host.engine(&["undo", "--yes"], FILE_TASKS).expect_exit(0);
+    assert_eq!(host.sh("setfattr -x user.later /srv/edited && cat /srv/edited"), "old");
+    assert_eq!(host.sh(STATE), before);
+
+    apply_saved_plan(DEPENDENT_TASKS);
+    let state = host.sh("cd /srv; stat -c %a shared/inbox; getcap chowned listed; cat names.json");
+    insta::assert_snapshot!("dependent", state);
+}

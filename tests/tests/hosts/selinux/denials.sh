@@ -1,0 +1,2 @@
+# Prints the denials since the last call.
+dmesg --read-clear | grep 'avc: *denied' || true

@@ -1,0 +1,5 @@
+- hosts: all
+  become: true
+  gather_facts: false
+  tasks:
+    - selinux: {state: disabled}
