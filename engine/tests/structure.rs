@@ -126,3 +126,21 @@ fn every_test_file_is_declared() {
         }
     }
 }
+
+/// The local files lack the accounts of a directory, and the C library's lookups lack NSS plugins.
+#[test]
+fn names_are_resolved_by_the_name_service() {
+    for module in compat_and_other_modules().1 {
+        let text = std::fs::read_to_string(&module.file).unwrap();
+        let bypass = text.lines().take_while(|line| *line != "#[cfg(test)]").find(|line| {
+            line.contains("to_socket_addrs")
+                || line.contains("read")
+                    && ["\"/etc/passwd\"", "\"/etc/group\""].iter().any(|file| line.contains(file))
+        });
+        assert!(
+            bypass.is_none() || module.file.ends_with("name_service.rs"),
+            "{}: {bypass:?}",
+            module.file.display()
+        );
+    }
+}

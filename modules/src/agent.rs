@@ -19,8 +19,14 @@ pub mod program;
 mod removal_size;
 mod runner;
 mod shutdown;
+mod streams;
 pub mod undo;
 pub(crate) mod work;
+
+#[doc(hidden)]
+pub mod unstable {
+    pub use super::streams::negotiate_encryption;
+}
 
 use crate::registry;
 use contents::{BundledContents, ChunkData, ContentFetcher, Delivery, MAX_BUFFERED_CHUNKS};
@@ -33,7 +39,7 @@ use host::processes::command::{ChildProcesses, systemd_scope};
 use host::rollback;
 use host::state::{leftovers, pending_handlers, run_lock, store};
 use host::{BlobSource, Host};
-use output::{MessageWriter, UnbufferedStdout};
+use output::MessageWriter;
 use protocol::messages;
 use protocol::messages::{LockResponse, RunIdentity};
 use protocol::outcome::Failure;
@@ -61,7 +67,11 @@ const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 pub fn main(claim: Option<&str>) -> ExitCode {
     systemd_scope::mark_as_agent();
     shutdown::install_signal_handlers();
-    exit_code(serve(claim.and_then(RunIdentity::decode), io::stdin(), UnbufferedStdout))
+    exit_code(serve(
+        claim.and_then(RunIdentity::decode),
+        streams::Input::new(io::stdin()),
+        streams::Output,
+    ))
 }
 
 /// The same as [`main`]. The real core agent does not support the released messages.
@@ -78,7 +88,13 @@ fn run_core_agent(claim: Option<&str>) -> ExitCode {
     // Read without a buffer, because buffered input would be lost at the handover.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
     exit_code(input.and_then(|input| {
-        serve_modules(CORE, start, input, UnbufferedStdout, panics::ABORTS_PROCESS)
+        serve_modules(
+            CORE,
+            start,
+            streams::Input::new(input),
+            streams::Output,
+            panics::ABORTS_PROCESS,
+        )
     }))
 }
 
@@ -92,8 +108,8 @@ pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
         serve_modules(
             FULL,
             StartMode::AfterHandover(Box::new(handover)),
-            io::stdin(),
-            UnbufferedStdout,
+            streams::Input::new(io::stdin()),
+            streams::Output,
             panics::ABORTS_PROCESS,
         )
     };

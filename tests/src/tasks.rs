@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::hosts::Kind;
 use crate::{Hosts, Program, Run};
 use std::path::Path;
 
@@ -15,9 +16,18 @@ pub struct HostFixture {
 impl HostFixture {
     /// Boots a host with these Debian packages.
     pub fn new(packages: &[&str]) -> HostFixture {
-        let hosts = Hosts::for_test(1, packages);
+        HostFixture::of(Hosts::for_test(1, packages))
+    }
+
+    /// Boots a host of a kind. Tasks run as that kind's login user.
+    pub fn on(kind: Kind, packages: &[&str]) -> HostFixture {
+        HostFixture::of(Hosts::for_test_on(kind, 1, packages))
+    }
+
+    fn of(hosts: Hosts) -> HostFixture {
         let directory = tempfile::tempdir().unwrap();
-        std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory(hosts.kind().login()))
+            .unwrap();
         HostFixture { hosts, directory }
     }
 

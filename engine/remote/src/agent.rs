@@ -12,6 +12,7 @@ use super::compression::{Compression, Link};
 use super::contents::ContentStore;
 use super::frames::{read_frame, write_frames};
 use super::package_files::PackageLists;
+use super::startup::sealing;
 use approvals::Approvals;
 use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -131,14 +132,21 @@ impl Agent {
     /// it.
     pub(crate) async fn wait_until_ready(
         host: &str,
-        started: AgentProcess,
+        mut started: AgentProcess,
         contents: Arc<ContentStore>,
         packages: Arc<PackageLists>,
         callbacks: Callbacks,
     ) -> Result<Agent> {
-        let AgentProcess { stdin, stdout, stderr_tail, exit_code, full_agent } = started;
-        let mut stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
-        let hello = tokio::time::timeout(START_TIMEOUT, read_frame(&mut stdout)).await;
+        let mut key = None;
+        let handshake = async {
+            if let Some(keys) = started.offered_keys.take() {
+                key = sealing::negotiate(&mut started, keys).await?;
+            }
+            read_frame(&mut started.stdout).await
+        };
+        let hello = tokio::time::timeout(START_TIMEOUT, handshake).await;
+        let AgentProcess { stdin, stdout, stderr_tail, exit_code, full_agent, .. } = started;
+        let stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let Hello { user, pending_handlers, file_system_id, lock_response, notices, .. } =
             match hello {
                 Ok(Ok(Some(FromAgent::Hello(hello))))
@@ -192,7 +200,7 @@ impl Agent {
         let pending = Arc::new(Mutex::new(PendingRequests::default()));
         let (exited_sender, exited) = watch::channel(false);
         let link = Arc::new(Link::new(is_local(&file_system_id)));
-        tokio::spawn(write_frames(stdin, outgoing, link.clone()));
+        tokio::spawn(write_frames(stdin, outgoing, link.clone(), key));
         let (weak_frames, host) = (frames.downgrade(), host.to_owned());
         let reader = Reader {
             host: host.clone(),

@@ -3,6 +3,8 @@
 use super::compression::{Compression, Link};
 use super::contents::ContentStore;
 use super::startup::executable::{Executable, UploadFormat};
+use super::startup::sealing::seal;
+use formats::sealed_stream::StreamKey;
 use protocol::messages::{self, FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES};
 use protocol::wire::{FromAgent, ToAgent};
 use std::io::{self, BufRead, BufReader, Read};
@@ -20,8 +22,10 @@ pub(super) async fn write_frames(
     mut stdin: Box<dyn AsyncWrite + Send + Unpin>,
     mut frames: mpsc::Receiver<Vec<u8>>,
     link: Arc<Link>,
+    key: Option<StreamKey>,
 ) {
-    while let Some(mut frame) = frames.recv().await {
+    while let Some(frame) = frames.recv().await {
+        let Ok(mut frame) = seal(key.as_ref(), frame) else { return };
         let mut is_closing = frame.is_empty();
         if !is_closing && frame.len() < MAX_COALESCED_BYTES {
             // Let other tasks queue their frames first, or each frame would need a separate write.
@@ -31,6 +35,7 @@ pub(super) async fn write_frames(
             && frame.len() < MAX_COALESCED_BYTES
             && let Ok(next_frame) = frames.try_recv()
         {
+            let Ok(next_frame) = seal(key.as_ref(), next_frame) else { return };
             is_closing = next_frame.is_empty();
             frame.extend(next_frame);
         }

@@ -1,10 +1,12 @@
 //! One host of a run: its transport and its agents, one for each user.
 
 mod planned_users;
+mod shared_agent;
 
 use super::agent::overlay_holders::OverlayHolders;
 use super::agent::{Agent, HostLedger, await_response};
 use super::shared_once::SharedOnce;
+use super::startup::launcher::{LaunchState, Launcher};
 use super::timings::ConnectPhase;
 use super::{Shared, bootstrap, raw};
 use futures::future::BoxFuture;
@@ -13,6 +15,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
 use protocol::messages::{self, AppliedPlanRecord, PackageFiles, RunIdentity, UndeclaredResources};
+use protocol::unstable::name_service::{self, Key};
 use protocol::wire::{Completion, LedgerQuery, Mode, Operation, Request, ToAgent};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -28,6 +31,7 @@ type Agents = HashMap<Option<Become>, Arc<SharedOnce<Arc<Agent>>>>;
 pub(crate) struct Host {
     connection: Connection,
     transport: SharedOnce<Transport>,
+    launch_state: LaunchState,
     agents: Mutex<Agents>,
     /// The agents that hold the plan's overlay.
     overlay_holders: Arc<OverlayHolders>,
@@ -44,6 +48,7 @@ impl Host {
         Host {
             connection,
             transport: SharedOnce::default(),
+            launch_state: LaunchState::default(),
             agents: Mutex::default(),
             overlay_holders,
             login_needs_apply: AtomicBool::new(false),
@@ -344,7 +349,11 @@ impl Host {
             let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
             self.transport(shared).await?
         };
-        raw::run(&self.connection.host, &transport, self.become_user(user), command_line).await
+        raw::run(self.launcher(shared, &transport), self.become_user(user), command_line).await
+    }
+
+    fn launcher<'a>(&'a self, shared: &'a Shared, transport: &'a Transport) -> Launcher<'a> {
+        Launcher { shared, connection: &self.connection, transport, state: &self.launch_state }
     }
 
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
@@ -389,8 +398,9 @@ impl Host {
         agents
     }
 
-    /// Closes the connection.
+    /// Closes the connections.
     pub(crate) async fn disconnect(&self) {
+        self.launch_state.disconnect().await;
         if let Some(transport) = self.transport.get() {
             self.transport.clear();
             transport.disconnect().await;
@@ -495,27 +505,8 @@ impl Host {
         let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
         let transport = self.transport(shared).await?;
         let started = match self.start_via(&transport, shared, user).await {
-            Err(StartError::NoChannel(error)) => {
-                self.start_on_new_connection(shared, user, *error).await?
-            }
-            // Hardened hosts forbid execution from the directories that a user without a home
-            // directory can write to.
             Err(StartError::NoDirectory(error)) => {
-                let root = user
-                    .filter(|user| user.user != "root")
-                    .map(|user| Become { user: "root".into(), ..user.clone() });
-                let Some(root) = root else { return Err(error) };
-                if bootstrap::install_for_all_users(
-                    &self.connection.host,
-                    &transport,
-                    &shared.program,
-                    self.become_user(Some(&root)),
-                )
-                .await
-                .is_err()
-                {
-                    return Err(error);
-                }
+                self.install_shared_agent(&self.launcher(shared, &transport), user, *error).await?;
                 self.start_via(&transport, shared, user).await?
             }
             Err(_) if self.has_no_agents() && !transport.is_alive().await => {
@@ -562,32 +553,6 @@ impl Host {
         self.agents().get(&None).and_then(|slot| slot.get()).filter(|agent| agent.is_alive())
     }
 
-    /// Starts an agent over a dedicated connection, because the host allows no more sessions on the
-    /// existing connection. The connection closes with the agent.
-    async fn start_on_new_connection(
-        &self,
-        shared: &Shared,
-        user: Option<&Become>,
-        last_error: Diagnostic,
-    ) -> Result<Agent> {
-        // The extra connections of other users may be full as well.
-        let agent_count = self.agents().values().filter(|slot| slot.get().is_some()).count();
-        let mut last_error = Box::new(last_error);
-        for number in (agent_count + 1)..(agent_count + 4) {
-            tracing::debug!(
-                host = self.name(),
-                "no session is left on the connection; opening another"
-            );
-            let transport =
-                shared.open_transport(&self.connection.with_numbered_master(number + 1)).await?;
-            match self.start_via(&transport, shared, user).await {
-                Err(StartError::NoChannel(error)) => last_error = error,
-                other => return Ok(other?),
-            }
-        }
-        Err(last_error)
-    }
-
     /// Starts an agent over this transport and waits for its handshake.
     async fn start_via(
         &self,
@@ -599,7 +564,7 @@ impl Host {
         let start_agent = async {
             let locking_run = shared.locking_run();
             let claim = locking_run.as_deref().map(|locking_run| &locking_run.claim);
-            let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
+            let started = bootstrap::start(&self.launcher(shared, transport), user, claim).await?;
             tokio::select! {
                 greeted = Agent::wait_until_ready(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
                 () = transport.wait_until_unresponsive() => Err(StartError::Other(Box::new(connection_lost_error(host).note("the host stopped responding")))),
@@ -678,12 +643,7 @@ fn semaphore_closed_error(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
 /// Returns the name of the user that this process runs as.
 pub(crate) fn current_user_name() -> Option<String> {
     static NAME: OnceLock<Option<String>> = OnceLock::new();
-    let find = || {
-        let uid = rustix::process::geteuid().as_raw().to_string();
-        let users = std::fs::read_to_string("/etc/passwd").ok()?;
-        let line = users.lines().find(|line| line.split(':').nth(2) == Some(&uid))?;
-        line.split(':').next().map(str::to_owned)
-    };
+    let find = || Some(name_service::user(Key::Id(rustix::process::geteuid().as_raw()))?.name);
     NAME.get_or_init(find).clone()
 }
 

@@ -88,12 +88,16 @@ pub(crate) struct Shared {
     resumed: Mutex<Option<Arc<ResumedRun>>>,
     /// Receives warnings about hosts.
     warning_listener: Mutex<Option<Listener>>,
+    become_lookup: Mutex<Option<BecomeLookup>>,
     hosts: Mutex<Hosts>,
     /// The message bus, if hosts are not reached directly.
     bus: OnceLock<Arc<Bus>>,
     packages: Arc<PackageLists>,
     callbacks: Callbacks,
 }
+
+/// Returns a host's `become` settings, even if no task has used them yet.
+type BecomeLookup = Arc<dyn Fn(&str) -> Option<Become> + Send + Sync>;
 
 /// A callback for warnings.
 type Listener = Arc<dyn Fn(Diagnostic) + Send + Sync>;
@@ -162,6 +166,7 @@ impl Remotes {
                 locking_run: Mutex::default(),
                 resumed: Mutex::default(),
                 warning_listener: Mutex::default(),
+                become_lookup: Mutex::default(),
                 hosts: Mutex::default(),
                 bus: OnceLock::new(),
                 packages: Arc::new(PackageLists::new(shared.clone())),

@@ -74,3 +74,12 @@ pub async fn take_task_owners(remotes: &Remotes, host: &str) -> Option<TaskOwner
     }
     Some(all)
 }
+
+/// Sets the callback that returns a host's `become` settings. It is called only if the login user
+/// needs a root-owned agent.
+pub fn set_become_lookup(
+    remotes: &Remotes,
+    lookup: impl Fn(&str) -> Option<Become> + Send + Sync + 'static,
+) {
+    *language::locks::lock(&remotes.shared.become_lookup) = Some(std::sync::Arc::new(lookup));
+}

@@ -118,6 +118,9 @@ enum Command {
         /// Write a debug log to standard error
         #[arg(long)]
         log: bool,
+        /// Encrypt messages for the controller with this public key, if sudo may log them
+        #[arg(long, hide = true, conflicts_with_all = ["job", "bus"])]
+        seal: Option<String>,
         /// Connect to this NATS server and receive tasks over the message bus instead of stdin
         ///
         /// This option has no environment variable, because agents started by other processes would
@@ -236,11 +239,14 @@ pub fn main() -> ExitCode {
             }
         }
         Command::Agent { job: true, .. } => return ::modules::agent::async_job_main(),
-        Command::Agent { claim, log, .. } => {
+        Command::Agent { claim, log, seal, .. } => {
             if log {
                 ::modules::agent::log::start();
             }
-            return ::modules::agent::main(claim.as_deref());
+            match seal.as_deref().map(::modules::agent::unstable::negotiate_encryption) {
+                Some(Err(error)) => Err(vec![Diagnostic::new(Kind::System, error.to_string())]),
+                _ => return ::modules::agent::main(claim.as_deref()),
+            }
         }
     };
     let code = match outcome {

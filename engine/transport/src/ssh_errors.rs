@@ -2,8 +2,8 @@
 
 use super::channel::last_lines;
 use super::{Ssh, quote};
-use host::accounts::parse_passwd;
 use language::diagnostic::{Diagnostic, Kind};
+use protocol::unstable::name_service::{self, Key};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -230,8 +230,7 @@ fn known_hosts_path(ssh: &Ssh) -> String {
 /// directory, regardless of `HOME`.
 fn default_known_hosts_path() -> String {
     let uid = rustix::process::getuid().as_raw();
-    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let account = parse_passwd(&users).into_iter().find(|user| user.uid == uid);
+    let account = name_service::user(Key::Id(uid));
     let account_with_other_home =
         account.filter(|user| std::env::var("HOME").is_ok_and(|home| home != user.home));
     account_with_other_home.map_or_else(

@@ -1,4 +1,4 @@
-//! Data formats used on hosts: XML, keys, digests, account files, shell command lines and Python
+//! Data formats used on hosts: XML, keys, digests, shell command lines and Python
 //! regular expressions. Nothing here reads or changes a host.
 //!
 //! This is an internal crate with no stable interface. Other programs should use `engine-host`.
@@ -11,10 +11,10 @@ pub mod digest;
 pub mod exact_json;
 pub mod ini;
 pub mod openpgp;
-pub mod passwd;
 pub mod percent;
 pub mod program_path;
 pub mod python_regex;
+pub mod sealed_stream;
 pub mod shell;
 pub mod test_support;
 pub mod xml;

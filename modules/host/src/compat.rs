@@ -27,9 +27,16 @@ pub use protocol::messages::RollbackState as Guarded;
 /// Data formats used on hosts.
 pub mod formats {
     pub use ::formats::{
-        authorized_keys, calendar, command_line, digest, ini, openpgp, passwd, percent,
-        python_regex, shell, xml,
+        authorized_keys, calendar, command_line, digest, ini, openpgp, percent, python_regex,
+        shell, xml,
     };
+
+    /// Parses the user and group files, passwd(5) and group(5).
+    pub mod passwd {
+        pub use protocol::unstable::name_service::{
+            GroupEntry, PasswdEntry, parse_group, parse_passwd,
+        };
+    }
 
     /// Has no public items.
     pub mod path_serialization {}

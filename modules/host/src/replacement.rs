@@ -2,8 +2,9 @@
 
 use crate::Host;
 use crate::calls::io_error_message;
-use crate::calls::memory_file;
+use crate::calls::{allows_exec, memory_file};
 use crate::packages::observe::PackageSources;
+use crate::processes::python_discovery::DiscoveredPython;
 use crate::records::rollback::access;
 use crate::records::secret_files::SecretFiles;
 use protocol::messages;
@@ -34,6 +35,7 @@ pub struct HostHandover {
     /// The run whose changes to login access are rolled back if the connection is lost.
     guarded_run: Option<String>,
     package_sources: Option<PackageSources>,
+    python: Option<DiscoveredPython>,
 }
 
 impl Host {
@@ -48,6 +50,7 @@ impl Host {
             hidden_diffs: std::mem::take(&mut self.secret_files.hidden_diffs),
             guarded_run: access::guarded_run_id(),
             package_sources: self.memory.agent.take(),
+            python: self.memory.agent.take(),
         }
     }
 
@@ -64,7 +67,9 @@ impl Host {
             hidden_diffs,
             guarded_run,
             package_sources,
+            python,
         } = handover;
+        python.into_iter().for_each(|python| self.memory.agent.set(python));
         package_sources.into_iter().for_each(|sources| self.memory.agent.set(sources));
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
         self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret, hidden_diffs };
@@ -96,14 +101,35 @@ pub fn replace_process(
                 .arg(state.as_raw_fd().to_string())
                 .exec()
         };
-        let exec_error = install(&path, program).map_or_else(|error| error, |()| exec(&path));
-        // Earlier tasks may have removed the directory, filled its disk, or mounted it `noexec`.
-        let program = memory_file_with(program)?;
-        let _ = exec(Path::new(&format!("/proc/self/fd/{}", program.as_raw_fd())));
-        Err(exec_error)
+        // Earlier tasks may have mounted the directory `noexec`, removed it or filled its disk. If
+        // the host refuses to execute the file, running it from memory would bypass that policy.
+        let is_noexec =
+            path.parent().is_some_and(|directory| directory.exists() && !allows_exec(directory));
+        let file = if is_noexec {
+            unnamed_executable(program)?
+        } else if let Err(error) = install(&path, program) {
+            tracing::debug!(%error, "cannot save the full agent");
+            memory_file_with(program)?
+        } else {
+            return Err(exec(&path));
+        };
+        Err(exec(Path::new(&format!("/proc/self/fd/{}", file.as_raw_fd()))))
     };
     let Err(error) = replace();
     io::Error::other(format!("cannot start the full agent: {}", io_error_message(&error)))
+}
+
+/// Writes a program to a temporary directory that allows programs, and opens and unlinks it.
+fn unnamed_executable(program: &[u8]) -> io::Result<File> {
+    let mut directories = ["/var/tmp", "/tmp", "/dev/shm"].map(Path::new).into_iter();
+    let directory = directories.find(|path| allows_exec(path)).ok_or_else(|| {
+        io::Error::other("the agent's directory and the temporary directories are now mounted `noexec`; run again")
+    })?;
+    let mut file = tempfile::NamedTempFile::new_in(directory)?;
+    file.write_all(program)?;
+    file.as_file().set_permissions(Permissions::from_mode(0o700))?;
+    // A file that is open for writing cannot be executed.
+    File::open(file.path())
 }
 
 fn memory_file_with(bytes: &[u8]) -> io::Result<File> {

@@ -10,6 +10,7 @@ pub mod listing;
 pub mod messages;
 #[doc(hidden)]
 pub mod model;
+mod name_service;
 pub mod outcome;
 pub mod protection;
 pub mod review;

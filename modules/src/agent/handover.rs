@@ -7,7 +7,8 @@
 //! download request, and may keep sending requests throughout.
 
 use super::runner::RunnerState;
-use super::{Event, log};
+use super::{Event, log, streams};
+use formats::sealed_stream::StreamKey;
 use host::Host;
 use host::files::sync_directories;
 use host::replacement::{self, HostHandover};
@@ -27,13 +28,19 @@ pub(super) struct Handover {
     runner_state: RunnerState,
     /// True if requests that were sent ahead must not be started.
     is_run_stopped: bool,
+    stream_key: Option<StreamKey>,
 }
 
 impl Handover {
     /// Consumes the host, which removes its temporary directories, and collects the state that the
     /// full agent needs.
     pub(super) fn new(host: Host, runner_state: RunnerState, is_run_stopped: bool) -> Handover {
-        Handover { host: host.into_handover(), runner_state, is_run_stopped }
+        Handover {
+            host: host.into_handover(),
+            runner_state,
+            is_run_stopped,
+            stream_key: streams::KEY.get().copied(),
+        }
     }
 
     /// Reads the state that the core agent left in a file descriptor.
@@ -44,7 +51,15 @@ impl Handover {
     /// Restores the core agent's state in a new host and in this process. Returns the runner's
     /// state, and whether the run was stopped.
     pub(super) fn restore(self, host: &mut Host) -> io::Result<(RunnerState, bool)> {
-        let Handover { host: host_state, mut runner_state, is_run_stopped: was_run_stopped } = self;
+        let Handover {
+            host: host_state,
+            mut runner_state,
+            is_run_stopped: was_run_stopped,
+            stream_key,
+        } = self;
+        if let Some(key) = stream_key {
+            streams::KEY.get_or_init(|| key);
+        }
         runner_state.records.journal.reopen()?;
         if let Some(claim) = &runner_state.records.journal.claim {
             run_lock::bind_liveness_socket(&claim.run);

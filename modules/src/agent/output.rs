@@ -14,19 +14,6 @@ const BATCH_DELAY: Duration = Duration::from_millis(2);
 /// The maximum number of buffered bytes.
 const BUFFER_BYTES: usize = 16 << 10;
 
-/// Stdout without the line buffer of [`io::stdout`], which would write each frame in two parts.
-pub(super) struct UnbufferedStdout;
-
-impl Write for UnbufferedStdout {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        Ok(rustix::io::write(io::stdout(), bytes)?)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 /// The connection to the controller.
 pub(super) struct MessageWriter<W: Write> {
     writer: BufWriter<W>,

@@ -34,6 +34,14 @@ fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCod
         args.remove(position);
         super::log::start();
     }
+    if let [.., flag, key] = &args[..]
+        && flag == formats::sealed_stream::FLAG
+    {
+        if let Err(error) = super::streams::negotiate_encryption(key) {
+            return super::exit_code(Err(error));
+        }
+        args.truncate(args.len() - 2);
+    }
     command(&args.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or_else(|| {
         eprintln!(
             "This is the {name} of engine {}. `engine` starts it on hosts; it is not run by hand.",

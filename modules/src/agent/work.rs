@@ -349,6 +349,7 @@ fn execute_request(
         module,
         args,
         environment,
+        python_candidates,
         notified_handlers,
         notifier,
         has_secrets,
@@ -373,6 +374,7 @@ fn execute_request(
     let suspended_plan = (mode == Mode::ApplyDuringPlan).then(|| host.suspend_plan());
     let mut response = Response { id, ..Response::default() };
     host.begin_module_run(live, environment);
+    host.set_python_candidates(python_candidates);
     tracked.into_iter().for_each(|task| host.track(task));
     host.owes = notified_handlers;
     host.set_notifier(notifier);

@@ -1,6 +1,7 @@
 //! Checks that another user cannot have tampered with the local files that control a run.
 
 use crate::diagnostic::Diagnostic;
+use protocol::unstable::name_service::{self, Key};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -76,13 +77,7 @@ fn is_trusted(owner: u32) -> bool {
     owner == effective_uid || owner == 0 || effective_uid == 0 && sudo_uid() == Some(owner)
 }
 
-/// Returns the login name of a uid from `/etc/passwd`, or `user UID` if it has none.
+/// Returns the login name of a uid, or `user UID` if it has none.
 fn user_name(user: u32) -> String {
-    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let has_uid = |line: &&str| line.split(':').nth(2).is_some_and(|id| id.parse() == Ok(user));
-    users
-        .lines()
-        .find(has_uid)
-        .and_then(|line| line.split(':').next())
-        .map_or_else(|| format!("user {user}"), str::to_owned)
+    name_service::user(Key::Id(user)).map_or_else(|| format!("user {user}"), |entry| entry.name)
 }

@@ -236,7 +236,9 @@ pub(super) async fn exit_error(
         255 | 0 => connection_lost_error(host),
         137 => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} was killed"))
             .hint("did the host run out of memory? check `dmesg` on the host"),
-        126 | 127 => {
+        126 => Diagnostic::new(Kind::Unreachable, format!("{host} refuses to execute the agent"))
+            .hint("a policy such as fapolicyd, SELinux or sudo's NOEXEC may forbid it: an administrator must allow this user to run the agent (see \"Hardened hosts\" in the manual)"),
+        127 => {
             Diagnostic::new(Kind::Unreachable, format!("the agent does not start on {host}"))
         }
         code => Diagnostic::new(

@@ -64,6 +64,7 @@ async fn connect_with_hello(
         stderr_tail: Tail::follow(stderr, 1024),
         exit_code: Box::pin(async move { exit_code }),
         full_agent: None,
+        offered_keys: None,
     };
     let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
     (

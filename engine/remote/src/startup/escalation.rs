@@ -107,10 +107,9 @@ impl Escalation {
         })
     }
 
-    /// Returns a copy that runs the escalation command in a pseudo-terminal, with no password given
-    /// yet.
+    /// Returns a copy that runs sudo in a pseudo-terminal, with no password given yet.
     pub(crate) fn with_terminal(&self) -> Escalation {
-        Escalation { terminal: true, passwords_sent: 0, ..self.clone() }
+        Escalation { terminal: self.method == Method::Sudo, passwords_sent: 0, ..self.clone() }
     }
 
     /// Returns true if sudo failed with a message that mentions a `tty`, in whatever language, so
@@ -172,9 +171,11 @@ impl Escalation {
         self.argv.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
 
-    /// Returns true if a password is configured.
-    pub(crate) fn has_password(&self) -> bool {
-        self.password.is_some()
+    /// Returns true if the command may record its input and output. `become_exe: sudo su -` makes
+    /// that possible with another method than sudo.
+    pub(crate) fn may_log_streams(&self) -> bool {
+        self.method == Method::Sudo
+            || self.argv.first().is_some_and(|exe| exe != self.method.name())
     }
 
     /// Returns the text that identifies a password prompt.
@@ -225,6 +226,9 @@ impl Escalation {
             "unknown user:",
         ]) {
             self.unknown_user_error()
+        } else if code == 127 && self.terminal {
+            failure(format!("sudo requires a terminal on {host}, which needs the program `script`"))
+                .hint("install util-linux (util-linux-script on Fedora and RHEL 10), or ask an administrator to set `!requiretty`")
         } else if code == 127 || stderr_contains_any(&["command not found", ": not found"]) {
             failure(format!("{name} is not installed on {host}"))
                 .hint("set `become_method`, or log in as the user with `ansible_user`")

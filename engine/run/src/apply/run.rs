@@ -180,7 +180,7 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
     parts.remotes.on_warning(move |warning| emit_warning(&*observer, warning));
     let playbook = parts.options.playbook.as_deref().filter(|_| parts.options.project.is_some());
     let commit = playbook.map(CommitLookup::start).unwrap_or_default();
-    Arc::new_cyclic(|this| Run {
+    let run = Arc::new_cyclic(|this| Run {
         weak_self: this.clone(),
         commit,
         upcoming_plays: Mutex::default(),
@@ -209,7 +209,12 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         stats: Mutex::default(),
         termination: Termination::default(),
         has_used_become: AtomicBool::new(false),
-    })
+    });
+    let this = Arc::downgrade(&run);
+    remote::unstable::set_become_lookup(&run.remotes, move |host| {
+        this.upgrade()?.configured_become_user(host).ok()
+    });
+    run
 }
 
 /// Returns the options of a run.

@@ -1,9 +1,11 @@
 //! Creates, modifies and removes groups.
 
-use super::{Accounts, GROUP, did_not_converge, has_program, parse_group};
+use super::sources::directory_account_failure;
+use super::{Accounts, GROUP, GroupEntry, did_not_converge, has_program};
 use crate::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
+use protocol::unstable::name_service::Key;
 use protocol::value::Value;
 
 /// A group on the host.
@@ -41,26 +43,42 @@ impl Accounts<'_> {
                 (!matches!(state, Value::Null)).then(|| Group { name: name.to_string(), gid })
             );
         }
-        let mut groups = parse_group(&self.read_text("/etc/group")?);
-        if !groups.iter().any(|g| g.name == name) {
-            groups.extend(
-                self.query_getent("group", name).map(|t| parse_group(&t)).unwrap_or_default(),
-            );
+        let mut found = self.host.find_account::<GroupEntry>(Key::Name(name))?;
+        if let (None, Ok(gid)) = (&found, name.parse()) {
+            found = self.host.find_account(Key::Id(gid))?;
         }
-        let number = name.parse::<u32>().ok();
-        let found = groups
-            .iter()
-            .find(|g| g.name == name)
-            .or_else(|| groups.iter().find(|g| Some(g.gid) == number));
-        Ok(found.map(|g| Group { name: g.name.clone(), gid: Some(g.gid) }))
+        Ok(found.map(|group| Group { name: group.name, gid: Some(group.gid) }))
+    }
+
+    /// Looks up a group by name only. If `only_local` is set, ignores the directory.
+    pub(crate) fn group_named(
+        &mut self,
+        name: &str,
+        only_local: bool,
+    ) -> Result<Option<Group>, ModuleError> {
+        if only_local && self.is_directory_group(name)? {
+            return Ok(None);
+        }
+        Ok(self.group(name)?.filter(|group| group.name == name || name.parse::<u32>().is_err()))
+    }
+
+    pub(super) fn is_directory_group(&mut self, name: &str) -> Result<bool, ModuleError> {
+        Ok(self.host.planned_state(GROUP, name).is_none()
+            && self.host.is_only_in_directory::<GroupEntry>(name)?)
+    }
+
+    fn require_local_group(&mut self, action: &str, name: &str) -> Result<(), ModuleError> {
+        if self.is_directory_group(name)? {
+            return Err(self
+                .host
+                .failure_or_unknown(directory_account_failure(action, GROUP, name)));
+        }
+        Ok(())
     }
 
     /// Returns the name of the group with this GID, if there is one.
     pub fn group_name(&mut self, gid: u32) -> Result<Option<String>, ModuleError> {
-        Ok(parse_group(&self.read_text("/etc/group")?)
-            .into_iter()
-            .find(|g| g.gid == gid)
-            .map(|g| g.name))
+        Ok(self.host.find_account::<GroupEntry>(Key::Id(gid))?.map(|group| group.name))
     }
 
     /// Creates or updates the group to match `desired`.
@@ -70,10 +88,11 @@ impl Accounts<'_> {
         desired: &DesiredGroup,
     ) -> Result<Group, ModuleError> {
         self.host.declare_resource(GROUP, name, false);
-        let Some(found) = self.group(name)?.filter(|g| g.name == name) else {
+        let Some(found) = self.group_named(name, desired.local)? else {
             return self.create_group(name, desired);
         };
         let Some(gid) = desired.gid.filter(|g| found.gid != Some(*g)) else { return Ok(found) };
+        self.require_local_group("change", name)?;
         self.require_unused_id(GROUP, name, desired.gid, desired.non_unique)?;
         self.host
             .record_change(Change::new(Action::Update, GROUP, name).field("gid", found.gid, gid));
@@ -125,14 +144,15 @@ impl Accounts<'_> {
             self.host.overlay().set_state(GROUP, name, Value::map([("gid", gid.into())]));
             return Ok(Group { name: name.to_string(), gid });
         }
-        let found = self.group(name)?.filter(|g| gid.is_none() || g.gid == gid);
+        let found = self.group_named(name, true)?.filter(|g| gid.is_none() || g.gid == gid);
         found.ok_or_else(|| did_not_converge("group", name, &["gid".into()]))
     }
 
     /// Removes the group if it exists.
     pub fn remove_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<(), ModuleError> {
         self.host.declare_resource(GROUP, name, true);
-        let Some(found) = self.group(name)?.filter(|g| g.name == name) else { return Ok(()) };
+        let Some(found) = self.group_named(name, desired.local)? else { return Ok(()) };
+        self.require_local_group("remove", name)?;
         if !desired.force && has_program("groupdel") {
             self.require_not_primary_group(&found)?;
         }
@@ -152,7 +172,7 @@ impl Accounts<'_> {
         self.run_account_tool(argv, None, &format!("cannot remove the group {name}"))?;
         if !self.host.is_live() {
             self.host.overlay().set_state(GROUP, name, Value::Null);
-        } else if self.group(name)?.is_some_and(|g| g.name == name) {
+        } else if self.group_named(name, true)?.is_some() {
             return Err(did_not_converge("group", name, &["state".into()]));
         }
         Ok(())

@@ -1,15 +1,12 @@
-//! Resolves user and group names and IDs from `/etc/passwd` and `/etc/group`, without using the C
-//! library's NSS.
-//!
-//! In a statically linked binary, NSS loads the host's plugins and may crash. Accounts from other
-//! sources (LDAP, SSSD) are looked up with the host's `getent`.
+//! Resolves user and group names and IDs, including those of accounts that a plan would create.
 
+use crate::Host;
 use crate::overlay::creators::HostObject;
 pub use crate::overlay::is_absent;
-use crate::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
+use protocol::unstable::name_service::{GroupEntry, Key, PasswdEntry};
 use protocol::value::Value;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 #[doc(hidden)]
 pub use crate::compat::accounts_lookup::*;
@@ -17,16 +14,6 @@ pub use crate::compat::accounts_lookup::*;
 /// Resolves a host's account names and IDs, including accounts that the plan would create.
 pub struct AccountResolver<'a> {
     host: &'a mut Host,
-}
-
-/// One line of `/etc/passwd` or `/etc/group`.
-#[derive(Debug, Clone, PartialEq)]
-struct Account {
-    name: String,
-    id: u32,
-    /// The primary GID of a user, or a group's own GID.
-    group: u32,
-    home: Option<PathBuf>,
 }
 
 /// Selects the user or the group database.
@@ -47,20 +34,6 @@ impl AccountKind {
     /// the plan may create.
     fn pending_kind(self) -> &'static str {
         if self == AccountKind::User { "awaited user" } else { "awaited group" }
-    }
-    fn parse(self, line: &str) -> Option<Account> {
-        let fields: Vec<&str> = line.split(':').collect();
-        let id = fields.get(2)?.parse().ok()?;
-        let name = fields.first().filter(|name| !name.is_empty())?.to_string();
-        match self {
-            AccountKind::User => Some(Account {
-                name,
-                id,
-                group: fields.get(3)?.parse().ok()?,
-                home: fields.get(5).map(PathBuf::from),
-            }),
-            AccountKind::Group => Some(Account { name, id, group: id, home: None }),
-        }
     }
 }
 
@@ -100,12 +73,12 @@ impl<'a> AccountResolver<'a> {
                 return Ok(Some(PathBuf::from(home)));
             }
         }
-        Ok(self.find(AccountKind::User, user)?.and_then(|account| account.home))
+        Ok(self.host.find_account::<PasswdEntry>(Key::Name(user))?.map(|user| user.home.into()))
     }
 
     /// Returns the GID of the user's primary group.
     pub fn primary_group(&mut self, user: &str) -> Result<Option<u32>, ModuleError> {
-        Ok(self.find(AccountKind::User, user)?.map(|account| account.group))
+        Ok(self.host.find_account::<PasswdEntry>(Key::Name(user))?.map(|user| user.gid))
     }
 
     /// Resolves a task's `require_uid` to a UID.
@@ -182,8 +155,8 @@ impl<'a> AccountResolver<'a> {
         if declared.is_some() {
             return Ok(declared);
         }
-        if let Some(account) = self.find(kind, name)? {
-            return Ok(Some(account.id));
+        if let Some((_, id)) = self.find(kind, Key::Name(name))? {
+            return Ok(Some(id));
         }
         Ok(state.map(|_| placeholder_id(name)).or_else(|| name.parse().ok()))
     }
@@ -199,8 +172,8 @@ impl<'a> AccountResolver<'a> {
         Ok(name)
     }
 
-    /// Resolves an ID to a name through the plan's overlay, the local files and `getent`, in that
-    /// order. Falls back to the ID as text.
+    /// Resolves an ID to a name through the plan's overlay or the name service.
+    /// Falls back to the ID as text.
     fn look_up_name(&mut self, kind: AccountKind, id: u32) -> Result<String, ModuleError> {
         let text = id.to_string();
         let key = if kind == AccountKind::User { "uid" } else { "gid" };
@@ -222,59 +195,22 @@ impl<'a> AccountResolver<'a> {
         {
             return Ok(name);
         }
-        let found = self.find_in_files(kind, |line| {
-            line.split(':').nth(2).and_then(|field| field.parse().ok()) == Some(id)
-        })?;
-        let found = if found.is_some() { found } else { self.find_with_getent(kind, &text)? };
-        Ok(found.map_or(text, |account| account.name))
+        Ok(self.find(kind, Key::Id(id))?.map_or(text, |(name, _)| name))
     }
 
-    /// Finds an account by name in the local files and then, unless the name is a number, through
-    /// `getent`.
-    fn find(&mut self, kind: AccountKind, name: &str) -> Result<Option<Account>, ModuleError> {
-        let found = self.find_in_files(kind, |line| line.split(':').next() == Some(name))?;
-        if found.is_some() || name.parse::<u32>().is_ok() {
-            Ok(found)
-        } else {
-            self.find_with_getent(kind, name)
-        }
-    }
-
-    /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is_match` accepts.
-    fn find_in_files(
+    /// Returns the canonical name and the ID of an existing account.
+    fn find(
         &mut self,
         kind: AccountKind,
-        is_match: impl Fn(&str) -> bool,
-    ) -> Result<Option<Account>, ModuleError> {
-        let path = Path::new("/etc").join(kind.database());
-        let text = self.host.files().read_if_exists(&path)?.unwrap_or_default();
-        Ok(String::from_utf8_lossy(&text)
-            .lines()
-            .filter(|line| is_match(line))
-            .find_map(|line| kind.parse(line)))
-    }
-
-    /// Looks up an account with `getent`, if NSS has sources other than the local files.
-    fn find_with_getent(
-        &mut self,
-        kind: AccountKind,
-        key: &str,
-    ) -> Result<Option<Account>, ModuleError> {
-        // `getent` reads this file as it is now, whatever a plan does to it.
-        let services = std::fs::read("/etc/nsswitch.conf").unwrap_or_default();
-        if key.starts_with('-')
-            || !has_plugin_sources(&String::from_utf8_lossy(&services), kind.database())
-        {
-            return Ok(None);
-        }
-        // Without `getent`, only the local files can be consulted.
-        let Ok(output) = self.host.query(&Command::new(["getent", kind.database(), key])) else {
-            return Ok(None);
-        };
-        Ok(if output.success() {
-            output.stdout_text().lines().find_map(|line| kind.parse(line))
-        } else {
-            None
+        key: Key<'_>,
+    ) -> Result<Option<(String, u32)>, ModuleError> {
+        Ok(match kind {
+            AccountKind::User => {
+                self.host.find_account(key)?.map(|user: PasswdEntry| (user.name, user.uid))
+            }
+            AccountKind::Group => {
+                self.host.find_account(key)?.map(|group: GroupEntry| (group.name, group.gid))
+            }
         })
     }
 }
@@ -288,51 +224,17 @@ fn placeholder_id(name: &str) -> u32 {
     0xf000_0000 | (hash & 0x0fff_fff0)
 }
 
-/// Returns true if `/etc/nsswitch.conf` lists a source for `database` that requires an NSS plugin.
-fn has_plugin_sources(text: &str, database: &str) -> bool {
-    let builtin_sources = ["files", "compat", "systemd", "db"];
-    text.lines()
-        .filter_map(|line| line.split('#').next()?.split_once(':'))
-        .filter(|(name, _)| name.trim() == database)
-        .flat_map(|(_, sources)| sources.split_whitespace())
-        .any(|source| {
-            !source.starts_with('[') && !source.ends_with(']') && !builtin_sources.contains(&source)
-        })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::BlobSource;
     use crate::large_content::LargeContent;
+    use crate::{BlobSource, Command};
 
     struct Nothing;
     impl BlobSource for Nothing {
         fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
             Err(ModuleError::failed(hash))
         }
-    }
-
-    #[test]
-    fn reads_the_databases() {
-        let user = AccountKind::User.parse("www:x:33:34:web:/var/www:/bin/sh").expect("a user");
-        assert_eq!(
-            user,
-            Account { name: "www".into(), id: 33, group: 34, home: Some("/var/www".into()) }
-        );
-        assert_eq!(AccountKind::Group.parse("adm:x:4:me,you").map(|g| g.id), Some(4));
-        assert_eq!(
-            (AccountKind::User.parse("+@nis::::::"), AccountKind::User.parse("")),
-            (None, None)
-        );
-    }
-
-    #[test]
-    fn uses_getent_only_with_nss_plugins() {
-        let text =
-            "# passwd: ldap\npasswd:  files systemd # sss\ngroup: files [!UNAVAIL=return] sss\n";
-        assert!(!has_plugin_sources(text, "passwd"));
-        assert!(has_plugin_sources(text, "group"));
     }
 
     #[test]

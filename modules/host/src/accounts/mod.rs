@@ -1,5 +1,5 @@
-//! Manages users and groups. Reads `/etc/passwd`, `/etc/group` and `/etc/shadow` directly, and
-//! makes changes with the system's own tools.
+//! Manages users and groups. Looks them up in the host's name service, and makes changes with the
+//! system's own tools.
 
 mod defaults;
 mod groups;
@@ -7,14 +7,15 @@ mod homes;
 mod keys;
 pub mod lookup;
 mod preconditions;
+mod sources;
 mod users;
 
 use super::{Command, Host};
-pub use formats::passwd::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 pub use groups::{DesiredGroup, Group};
 pub use keys::{DesiredKeyPair, SshKeyInfo};
 pub use protocol::arguments::home_of;
 use protocol::outcome::{Failure, ModuleError};
+pub use protocol::unstable::name_service::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 use std::path::Path;
 pub use users::{Ageing, DesiredUser, User};
 
@@ -78,23 +79,6 @@ impl Accounts<'_> {
     fn read_text(&mut self, file: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(file))?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&bytes).into_owned())
-    }
-
-    /// Returns the output of `getent <database> <key>` if NSS has sources other than the local
-    /// files (LDAP, SSSD) and the key is found.
-    fn query_getent(&mut self, database: &str, key: &str) -> Option<String> {
-        let configured = std::fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default();
-        let line = configured
-            .lines()
-            .find_map(|l| l.strip_prefix(database)?.strip_prefix(':').map(str::to_string))?;
-        let has_other_sources = line
-            .split_whitespace()
-            .any(|s| !matches!(s, "files" | "systemd" | "compat") && !s.starts_with('['));
-        if !has_other_sources {
-            return None;
-        }
-        let output = self.host.query(&Command::new(["getent", database, key])).ok()?;
-        output.success().then(|| output.stdout_text())
     }
 
     /// Runs an account program such as `useradd`, except in a plan. Fails with the message

@@ -1,7 +1,7 @@
 //! Preconditions that the system's account tools enforce. They are checked before any change, so
 //! that plans report them too.
 
-use super::{Accounts, GROUP, Group, USER, parse_group, parse_passwd};
+use super::{Accounts, GROUP, Group, GroupEntry, PasswdEntry, USER};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 
@@ -62,10 +62,12 @@ impl Accounts<'_> {
         let settings = self.read_text("/etc/login.defs")?;
         let enabled =
             settings.lines().any(|line| line.split_whitespace().eq(["USERGROUPS_ENAB", "yes"]));
-        let Some(group) = self.group(name)?.filter(|group| enabled && group.name == name) else {
+        let Some(group) = self.group_named(name, true)?.filter(|_| enabled) else {
             return Ok(());
         };
-        let members = parse_group(&self.read_text("/etc/group")?)
+        let members = self
+            .host
+            .local_accounts::<GroupEntry>()?
             .into_iter()
             .find(|group| group.name == name)
             .map(|group| group.members);
@@ -84,13 +86,15 @@ impl Accounts<'_> {
     fn account_ids(&mut self, kind: &str, field: &str) -> Result<Vec<(String, u32)>, ModuleError> {
         let existing: Vec<(String, u32)> = match kind {
             USER => {
-                let users = parse_passwd(&self.read_text("/etc/passwd")?);
+                let users = self.host.local_accounts::<PasswdEntry>()?;
                 users
                     .into_iter()
                     .map(|user| (user.name, if field == "uid" { user.uid } else { user.gid }))
                     .collect()
             }
-            _ => parse_group(&self.read_text("/etc/group")?)
+            _ => self
+                .host
+                .local_accounts::<GroupEntry>()?
                 .into_iter()
                 .map(|group| (group.name, group.gid))
                 .collect(),

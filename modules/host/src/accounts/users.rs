@@ -2,10 +2,11 @@
 
 mod busybox;
 mod differences;
+mod directory;
 
 use super::{
-    Accounts, PasswdEntry, ShadowEntry, USER, did_not_converge, has_program, parse_group,
-    parse_passwd, parse_shadow,
+    Accounts, GroupEntry, PasswdEntry, ShadowEntry, USER, did_not_converge, has_program,
+    parse_shadow,
 };
 use crate::Command;
 use crate::files::edit::lines;
@@ -13,6 +14,7 @@ use crate::overlay::creators::HostObject;
 use differences::{ChangeTool, Difference, expiry_in_days, format_date};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
+use protocol::unstable::name_service::Key;
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
@@ -93,19 +95,21 @@ pub struct Ageing {
 }
 
 impl Accounts<'_> {
-    /// Looks up a user by name.
+    /// Looks up a user by any name that the name service accepts. The result has the canonical name.
     pub fn user(&mut self, name: &str) -> Result<Option<User>, ModuleError> {
         if let Some(state) = self.host.planned_state(USER, name) {
             return Ok(from_overlay_state(name, &state));
         }
-        let mut users = parse_passwd(&self.read_text("/etc/passwd")?);
-        if !users.iter().any(|u| u.name == name) {
-            users.extend(
-                self.query_getent("passwd", name).map(|t| parse_passwd(&t)).unwrap_or_default(),
-            );
+        let Some(entry) = self.host.find_account::<PasswdEntry>(Key::Name(name))? else {
+            return Ok(None);
+        };
+        let name = entry.name.as_str();
+        if let Some(state) = self.host.planned_state(USER, name) {
+            return Ok(from_overlay_state(name, &state));
         }
-        let Some(entry) = users.into_iter().find(|u| u.name == name) else { return Ok(None) };
-        let mut groups: Vec<String> = parse_group(&self.read_text("/etc/group")?)
+        let mut groups: Vec<String> = self
+            .host
+            .local_accounts::<GroupEntry>()?
             .into_iter()
             .filter(|g| g.members.iter().any(|m| m == name))
             .map(|g| g.name)
@@ -131,12 +135,20 @@ impl Accounts<'_> {
         {
             lines::require_single_field(text, |c| c == ':')?;
         }
+        let user = self.user_named(name, desired.local)?;
+        // A group that lists another spelling of the name grants nothing.
+        let canonical_name = user.as_ref().map(|user| user.entry.name.clone());
+        let name = canonical_name.as_deref().unwrap_or(name);
         self.host.declare_resource(USER, name, false);
         let is_busybox = busybox::is_busybox_host();
         if is_busybox && let Some(shell) = &desired.shell {
             self.warn_if_shell_is_unlisted(shell)?;
         }
-        let user = self.user(name)?;
+        let groups = desired
+            .groups
+            .as_deref()
+            .map(|listed| self.local_groups_among(listed, name, user.as_ref()));
+        let desired = &DesiredUser { groups: groups.transpose()?, ..desired.clone() };
         if let Some(listed) = &desired.groups {
             let current = user.as_ref().map_or(&[][..], |user| &user.groups);
             self.host.declare_memberships(name, listed, current, desired.append);
@@ -152,6 +164,12 @@ impl Accounts<'_> {
         if differences.is_empty() {
             self.create_missing_home(&user, desired)?;
             return Ok(user);
+        }
+        if differences
+            .iter()
+            .any(|d| matches!(d.name, "uid" | "group" | "comment" | "home" | "shell"))
+        {
+            self.require_local_user("change", name)?;
         }
         let mut change = Change::new(Action::Update, USER, name);
         for d in &differences {
@@ -350,7 +368,8 @@ impl Accounts<'_> {
         }
         let change = self.host.unknown_if_package_provides(change, HostObject::User(name));
         self.host.record_change(change);
-        let uses_same_name_group = group.is_none() && self.group(name)?.is_some();
+        let uses_same_name_group =
+            group.is_none() && self.group_named(name, desired.local)?.is_some();
         let argv = self.useradd_argv(
             name,
             desired,
@@ -377,6 +396,7 @@ impl Accounts<'_> {
         self.set_password(name, desired)?;
         self.finish_new_user(name, desired)?;
         if !self.host.is_live() {
+            self.predict_local_user(name)?;
             let shared_group = defaults.shared_group.filter(|_| !uses_same_name_group);
             if desired.group.is_none() && !uses_same_name_group && shared_group.is_none() {
                 self.host.overlay().set_state(
@@ -409,7 +429,8 @@ impl Accounts<'_> {
             }
             return Ok(user);
         }
-        self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))
+        self.user_named(name, true)?
+            .ok_or_else(|| did_not_converge("user", name, &["state".into()]))
     }
 
     /// Returns the entry that `useradd` writes to `/etc/shadow`: a locked password, and for
@@ -580,7 +601,8 @@ impl Accounts<'_> {
         local: bool,
     ) -> Result<(), ModuleError> {
         self.host.declare_resource(USER, name, true);
-        let Some(user) = self.user(name)? else { return Ok(()) };
+        let Some(user) = self.user_named(name, local)? else { return Ok(()) };
+        self.require_local_user("remove", name)?;
         let home = PathBuf::from(&user.entry.home);
         // Unless forced, `userdel` keeps a home directory that belongs to another user.
         let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
@@ -619,7 +641,7 @@ impl Accounts<'_> {
         if !self.host.is_live() {
             self.host.overlay().set_state(USER, name, Value::Null);
             self.predict_own_group_removed(name)?;
-        } else if self.user(name)?.is_some() {
+        } else if self.user_named(name, true)?.is_some() {
             return Err(did_not_converge("user", name, &["state".into()]));
         } else if remove_home && !keeps_home && self.host.files().stat(&home)?.is_some() {
             let failure = Failure::new(format!(

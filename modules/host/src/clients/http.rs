@@ -6,6 +6,7 @@ mod environment;
 mod proxy;
 mod reason;
 mod redirects;
+mod resolver;
 mod retry;
 mod tls;
 mod unix_socket;
@@ -198,7 +199,7 @@ impl Host {
             self.require_approval()?;
         }
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
-        (self.http_client)(&request)
+        (self.http_client)(&request.with_urllib_trust())
             .map_err(|error| self.defer_failure(Failure::new(error.to_string()).with("status", -1)))
     }
 
@@ -356,32 +357,29 @@ impl From<String> for HttpError {
 
 /// Turns an error of the HTTP client into a message for users.
 fn error_message(error: ureq::Error) -> String {
-    let message = match error {
+    match error {
         // The libraries' message for this error is aimed at server developers.
         ureq::Error::Io(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => {
             "the server closed the connection too early".to_string()
         }
-        ureq::Error::Io(e) => e.to_string(),
+        ureq::Error::Io(e) => {
+            let tls_error = e.get_ref().and_then(|cause| cause.downcast_ref());
+            tls_error.map_or_else(|| e.to_string(), tls::describe_error)
+        }
         ureq::Error::ConnectionFailed => "connection refused".to_string(),
         ureq::Error::HostNotFound => HOST_NOT_FOUND.to_string(),
         ureq::Error::Other(e) => e.to_string(),
         e => e.to_string(),
-    };
-    certificate_problem(&message).unwrap_or(message)
+    }
 }
 
-/// Rewords a certificate verification error in OpenSSL's terms, which playbooks match on.
-fn certificate_problem(message: &str) -> Option<String> {
-    let (_, problem) = message.split_once("invalid peer certificate: ")?;
-    let name = problem
-        .strip_prefix("certificate not valid for name \"")
-        .and_then(|rest| rest.split_once('"'));
-    Some(match name {
-        Some((name, _)) => format!(
-            "certificate verify failed: Hostname mismatch, certificate is not valid for '{name}' ({problem})"
-        ),
-        None => format!("certificate verify failed: {problem}"),
-    })
+/// Parses a URL. Python sends some characters that URLs may not contain, such as the quotes of JSON
+/// in a query, so these are percent-encoded.
+fn parse_url(url: &str) -> Result<Uri, String> {
+    let (before_query, query) = url.split_at(url.find('?').unwrap_or(url.len()));
+    let encoded = before_query.replace('`', "%60") + &query.replace('"', "%22");
+    let encoded = encoded.replace('<', "%3C").replace('>', "%3E");
+    encoded.parse().map_err(|e| format!("{url:?} is not a valid URL: {e}"))
 }
 
 /// Sends an HTTP request from this machine, whatever the method. Follows redirects, and answers a
@@ -424,7 +422,8 @@ pub fn send_request(request: &Request) -> Result<Response, HttpError> {
         .filter(|(name, _)| name == "www-authenticate")
         .map(|(_, value)| value.as_str())
         .collect();
-    let target = format!("/{}", first_response.url.splitn(4, '/').nth(3).unwrap_or_default());
+    let sent_url = parse_url(&first_response.url)?.to_string();
+    let target = format!("/{}", sent_url.splitn(4, '/').nth(3).unwrap_or_default());
     match authentication::answer_challenge(
         &challenges,
         (&user, &password),
@@ -476,8 +475,7 @@ fn send_following_redirects(
 /// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow
 /// redirects.
 fn exchange(request: &Request) -> Result<Response, HttpError> {
-    let uri: Uri =
-        request.url.parse().map_err(|e| format!("{:?} is not a valid URL: {e}", request.url))?;
+    let uri = parse_url(&request.url)?;
     let proxy = environment::select_proxy(request, &uri)?;
     let proxied = proxy.as_ref().and_then(|proxy| proxy::ProxiedRequest::of(&uri, proxy));
     let proxy = proxy.filter(|_| proxied.is_none());

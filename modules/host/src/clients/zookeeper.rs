@@ -5,8 +5,9 @@
 
 use crate::Host;
 use protocol::outcome::{Failure, ModuleError};
+use protocol::unstable::name_service::resolve_host;
 use std::io::{Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 /// The maximum size of a reply in bytes.
@@ -135,7 +136,7 @@ impl Session {
     /// scheme and credential.
     fn open(name: &str, port: u16, login: Option<(&str, &str)>) -> Result<Session, SessionError> {
         let mut last_error = std::io::Error::other("the host name could not be resolved");
-        for address in (name, port).to_socket_addrs()? {
+        for address in resolve_host(name, port)? {
             match TcpStream::connect_timeout(&address, REPLY_TIMEOUT) {
                 Ok(stream) => {
                     let mut session =

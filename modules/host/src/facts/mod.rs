@@ -14,6 +14,7 @@ mod virtualization;
 
 use super::Host;
 use protocol::outcome::ModuleError;
+use protocol::unstable::name_service::{self, Key};
 use protocol::value::{Map, Value};
 pub use python::INTERPRETER_FACT;
 use std::fs::File;
@@ -274,20 +275,17 @@ impl Host {
         insert_fact(facts, "real_group_id", getgid().as_raw());
         insert_fact(facts, "effective_group_id", getegid().as_raw());
         let uid = getuid().as_raw();
-        let users = super::accounts::parse_passwd(&read_or_empty("/etc/passwd"));
-        let user = users.into_iter().find(|u| u.uid == uid).unwrap_or_default();
-        let id = if user.name.is_empty() {
-            self.env_var("USER").unwrap_or_else(|| uid.to_string())
-        } else {
-            user.name
-        };
+        let user = name_service::user(Key::Id(uid));
+        let name = user.as_ref().map(|user| user.name.clone());
+        let id = name.or_else(|| self.env_var("USER")).unwrap_or_else(|| uid.to_string());
         insert_fact(facts, "user_id", id);
         insert_fact(facts, "user_uid", uid);
         insert_fact(facts, "user_gid", getgid().as_raw());
-        for (name, value) in
-            [("user_gecos", user.comment), ("user_dir", user.home), ("user_shell", user.shell)]
-        {
-            insert_fact(facts, name, value);
+        // Without an account they stay undefined: an empty `user_dir` would lead tasks to `/`.
+        if let Some(user) = user {
+            insert_fact(facts, "user_gecos", user.comment);
+            insert_fact(facts, "user_dir", user.home);
+            insert_fact(facts, "user_shell", user.shell);
         }
         let mut environment: Map = std::env::vars_os()
             .map(|(k, v)| (Value::str(k.to_string_lossy()), Value::str(v.to_string_lossy())))

@@ -19,10 +19,8 @@ const DEFAULT_MAJOR_VERSION: i64 = 3;
 
 impl Host {
     pub(super) fn python_facts(&mut self, facts: &mut Facts) {
-        let default_paths =
-            ["/usr/bin/python3", "/usr/libexec/platform-python", "/usr/local/bin/python3"];
-        let Some((python, metadata)) =
-            default_paths.into_iter().find_map(|path| Some((path, std::fs::metadata(path).ok()?)))
+        let Some((metadata, python)) =
+            self.discover_python().and_then(|path| Some((std::fs::metadata(&path).ok()?, path)))
         else {
             // Ansible always has Python on the host, so playbooks use this fact unconditionally to
             // choose names such as `python3-docker`.
@@ -49,7 +47,7 @@ impl Host {
         };
         let line = cache.read().or_else(|| {
             let output = self
-                .query(&Command::new([python, "-I", "-S", "-c", PROBE_SCRIPT]))
+                .query(&Command::new([python.as_str(), "-I", "-S", "-c", PROBE_SCRIPT]))
                 .ok()
                 .filter(super::super::Output::success)?;
             let line = output.stdout_text().trim().to_string();

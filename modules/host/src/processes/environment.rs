@@ -9,6 +9,7 @@ pub use formats::calendar::{CivilTime, civil_from_days};
 use protocol::arguments::PathExpansionContext;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
+use protocol::unstable::name_service::{self, Key};
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
@@ -75,18 +76,12 @@ impl Host {
             )));
         };
         let (user, tail) = rest.split_once('/').map_or((rest, None), |(u, t)| (u, Some(t)));
-        let passwd = || {
-            formats::passwd::parse_passwd(
-                &std::fs::read_to_string("/etc/passwd").unwrap_or_default(),
-            )
-        };
         let home = if user.is_empty() {
             let uid = rustix::process::geteuid().as_raw();
-            self.env_var("HOME")
-                .or_else(|| passwd().into_iter().find(|u| u.uid == uid).map(|u| u.home))
+            self.env_var("HOME").or_else(|| name_service::user(Key::Id(uid)).map(|u| u.home))
         } else {
             let planned = self.overlay.home_of(user).map(str::to_string);
-            planned.or_else(|| passwd().into_iter().find(|u| u.name == user).map(|u| u.home))
+            planned.or_else(|| name_service::user(Key::Name(user)).map(|u| u.home))
         };
         match (home, tail) {
             (Some(home), Some(tail)) => Path::new(&home).join(tail),

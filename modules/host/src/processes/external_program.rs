@@ -50,14 +50,6 @@ except Exception as error:
     sys.exit(1)
 "#;
 
-/// The usual paths of the Python interpreter.
-const PYTHON_PATHS: [&str; 4] = [
-    "/usr/bin/python3",
-    "/usr/local/bin/python3",
-    "/usr/libexec/platform-python",
-    "/usr/bin/python",
-];
-
 impl Host {
     /// Runs an external module from a temporary directory and returns its output. A plan only
     /// records it and returns `None`, unless the module supports check mode (`supports_check_mode`)
@@ -105,17 +97,21 @@ impl Host {
             write_private_executable(&archive, support)?;
             archives.push(path_string(&archive));
         }
-        let argv = if archives.is_empty() {
-            [shebang_interpreter(program)?, vec![path_string(&file), path_string(&arguments)]]
-                .concat()
-        } else {
-            let launcher = directory.path().join("start.py");
-            write_private_executable(&launcher, LAUNCHER_SCRIPT.as_bytes())?;
-            let (python, package) = (find_python(program)?, program.package.to_string());
-            [vec![python, path_string(&launcher), path_string(directory.path()), package], archives]
-                .concat()
-        };
-        self.query(&Command::new(argv)).map(Some)
+        if archives.is_empty() {
+            let mut argv = shebang_interpreter(self, program)?;
+            argv.extend([path_string(&file), path_string(&arguments)]);
+            return self.query(&Command::new(argv)).map(Some);
+        }
+        let launcher = directory.path().join("start.py");
+        write_private_executable(&launcher, LAUNCHER_SCRIPT.as_bytes())?;
+        let (python, package) = (find_python(self, program)?, program.package.to_string());
+        let argv = [python.clone(), path_string(&launcher), path_string(directory.path()), package];
+        let output = self.query(&Command::new(argv.into_iter().chain(archives)))?;
+        // Once the library is imported, the launcher prints a result even for a failure.
+        if output.code == 1 && output.stdout.is_empty() {
+            self.explain_old_python(&python, &output)?;
+        }
+        Ok(Some(output))
     }
 
     /// Returns the path of a Python library, first fetching it if it is not cached.
@@ -136,7 +132,7 @@ impl Host {
         libraries: &[String],
         directory: &Path,
     ) -> Result<Option<Output>, ModuleError> {
-        let (python, digest) = (find_python(program)?, digest::content_hash(program.source));
+        let (python, digest) = (find_python(self, program)?, digest::content_hash(program.source));
         let call = ModuleCall {
             python: &python,
             libraries,
@@ -180,14 +176,12 @@ impl Host {
     }
 }
 
-/// Returns the Python interpreter that the user configured, or else the first of the usual paths
-/// that exists.
-fn find_python(program: &ExternalModule<'_>) -> Result<String, ModuleError> {
+/// Returns the Python interpreter that the user configured, or else the discovered one.
+fn find_python(host: &mut Host, program: &ExternalModule<'_>) -> Result<String, ModuleError> {
     if let Some(python) = program.python {
         return Ok(python.to_string());
     }
-    let found = PYTHON_PATHS.iter().find(|path| Path::new(path).exists());
-    found.map(ToString::to_string).ok_or_else(|| {
+    host.discover_python().ok_or_else(|| {
         Failure::new(format!(
             "the module `{}` is written in Python, which is not installed on this host",
             program.name
@@ -199,7 +193,10 @@ fn find_python(program: &ExternalModule<'_>) -> Result<String, ModuleError> {
 
 /// Returns the interpreter and its arguments from the program's shebang line, with any Python
 /// replaced by the host's. Empty if there is no shebang.
-fn shebang_interpreter(program: &ExternalModule<'_>) -> Result<Vec<String>, ModuleError> {
+fn shebang_interpreter(
+    host: &mut Host,
+    program: &ExternalModule<'_>,
+) -> Result<Vec<String>, ModuleError> {
     let line = program.source.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = String::from_utf8_lossy(line);
     let Some(words) = line.strip_prefix("#!") else { return Ok(Vec::new()) };
@@ -208,7 +205,7 @@ fn shebang_interpreter(program: &ExternalModule<'_>) -> Result<Vec<String>, Modu
         |word: &String| word.rsplit('/').next().is_some_and(|name| name.starts_with("python"));
     if let Some(at) = words.iter().position(is_python) {
         words.drain(..at);
-        words[0] = find_python(program)?;
+        words[0] = find_python(host, program)?;
     }
     Ok(words)
 }

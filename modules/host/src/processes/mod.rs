@@ -11,6 +11,7 @@ mod inputs;
 pub(crate) mod observe;
 pub mod prompts;
 pub mod python;
+pub(crate) mod python_discovery;
 pub(crate) mod run;
 pub mod shell_words;
 pub mod wait;

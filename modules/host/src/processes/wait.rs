@@ -3,8 +3,9 @@
 
 use crate::Host;
 use protocol::outcome::ModuleError;
+use protocol::unstable::name_service::resolve_host;
 use std::io::{Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -71,10 +72,9 @@ impl Host {
     /// # Errors
     /// Fails if the name does not resolve.
     pub fn resolve_hostname(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
-        let found = (name, 0)
-            .to_socket_addrs()
+        let found = resolve_host(name, 0)
             .map_err(|e| ModuleError::failed(format!("cannot resolve {name}: {e}")))?;
-        Ok(found.map(|address| address.ip().to_canonical()).collect())
+        Ok(found.iter().map(|address| address.ip().to_canonical()).collect())
     }
 
     /// Connects over TCP and reads what the server sends unprompted, until `is_complete` accepts
@@ -122,8 +122,8 @@ impl Host {
 
 fn connect(address: &str, port: u16, timeout: Duration) -> Option<TcpStream> {
     let timeout = timeout.max(Duration::from_millis(1));
-    (address, port)
-        .to_socket_addrs()
+    resolve_host(address, port)
         .ok()?
+        .into_iter()
         .find_map(|address| TcpStream::connect_timeout(&address, timeout).ok())
 }

@@ -2,6 +2,7 @@
 
 use super::{ArgumentType, FromValue, path_expansion};
 use crate::byte_text;
+use crate::name_service::{self, Key};
 use crate::value::{Map, Value};
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
@@ -53,15 +54,9 @@ impl FromValue for PathBuf {
     }
 }
 
-/// Returns a user's home directory from `/etc/passwd`.
-#[expect(clippy::disallowed_methods, reason = "arguments are read before there is a host")]
+/// Returns a user's home directory.
 pub fn home_of(user: &str) -> Option<String> {
-    let text = String::from_utf8_lossy(&std::fs::read("/etc/passwd").ok()?).into_owned();
-    let entry = text
-        .lines()
-        .map(|line| line.split(':').collect::<Vec<_>>())
-        .find(|fields| fields.len() == 7 && fields[0] == user)?;
-    Some(entry[5].to_string())
+    name_service::user(Key::Name(user)).map(|user| user.home)
 }
 
 /// Expands `~`, `~USER`, `$NAME` and `${NAME}` in a path, using the given lookups.

@@ -175,6 +175,7 @@ impl From<messages::Request> for Request {
             secrets: take_secrets(&mut request),
             undo_recording: undo_recording.as_ref().map(from_value),
             are_probes_outdated: request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some(),
+            python_candidates: Vec::new(),
             reviewed_packages: request.packages,
             module: request.module,
             args: request.args,

@@ -42,6 +42,9 @@ pub struct Request {
     /// The task's environment variables.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub environment: Vec<(String, String)>,
+    /// The Python interpreters to try in order, if the host's variables choose any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub python_candidates: Vec<String>,
     /// The task's working directory; `None` for the agent's own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<PathBuf>,
@@ -241,6 +244,7 @@ impl Request {
             module: String::new(),
             args: Map::default(),
             environment: Vec::new(),
+            python_candidates: Vec::new(),
             directory: None,
             timeout_seconds: 0,
             task_id: String::new(),

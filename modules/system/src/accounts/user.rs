@@ -134,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             base_outcome
         });
     }
-    let existed = host.accounts().user(&args.name)?.is_some();
+    let existed = host.accounts().user_named(&args.name, args.local)?.is_some();
     // useradd(8) rejects `-Z` on hosts without SELinux.
     let ignored_seuser = args.seuser.as_ref().filter(|_| !host.has_selinux());
     let seuser = args.seuser.clone().filter(|_| ignored_seuser.is_none());

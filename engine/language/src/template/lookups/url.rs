@@ -112,7 +112,8 @@ fn fetch(settings: &LookupOptions<'_>, target_url: &str) -> Result<Vec<u8>, Erro
         use_netrc: settings.parse_as(USE_NETRC)?.unwrap_or(true),
         agent: settings.string(USER_AGENT)?.unwrap_or_else(|| "ansible-httpget".into()),
         ..http::Request::get(target_url)
-    };
+    }
+    .with_urllib_trust();
     let response = http::send_request(&http_request).map_err(|error| match error {
         http::HttpError::Request(reason) => lookup_error(format!("<urlopen error {reason}>")),
         transfer_error @ http::HttpError::Broken { .. } => lookup_error(transfer_error.to_string()),

@@ -2,7 +2,10 @@
 
 use crate::locks::{read, write};
 use crate::python::datetime::{MICROS_PER_SECOND, strftime};
+use protocol::unstable::name_service::{self, Key};
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Mutex;
 use std::sync::RwLock;
 
 /// The process-wide template settings.
@@ -45,9 +48,11 @@ pub fn ansible_managed(name: &str, path: &Path) -> String {
     strftime::format_local_time(i128::from(mtime) * MICROS_PER_SECOND, &text)
 }
 
-/// Returns the name of a local user, or the numeric uid if there is no such user.
+/// Returns the name of a user, or the numeric uid if there is no such user.
 pub fn user_name(uid: u32) -> String {
-    let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let entry = accounts.lines().find(|line| line.split(':').nth(2) == Some(&uid.to_string()));
-    entry.and_then(|line| line.split(':').next()).map_or_else(|| uid.to_string(), str::to_owned)
+    // Every template asks for its owner, and a directory lookup starts a program.
+    static NAMES: Mutex<BTreeMap<u32, String>> = Mutex::new(BTreeMap::new());
+    let look_up =
+        || name_service::user(Key::Id(uid)).map_or_else(|| uid.to_string(), |user| user.name);
+    crate::locks::lock(&NAMES).entry(uid).or_insert_with(look_up).clone()
 }

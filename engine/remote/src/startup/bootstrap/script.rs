@@ -1,8 +1,8 @@
 //! Generates the bootstrap script, which finds or receives the agent on a host and executes it.
 
-use super::MARK;
 use crate::startup::agent_log;
 use crate::startup::executable::{Executable, Identity, UploadFormat};
+use crate::startup::shell::MARK;
 use std::sync::Arc;
 
 /// Where to look for the agent first, and where to install it.
@@ -17,7 +17,7 @@ pub(super) enum AgentLocation {
 }
 
 /// Only root can create this directory, and the system cache is rarely mounted `noexec`.
-const SHARED_DIR: &str = "/var/cache/engine";
+pub(crate) const SHARED_DIR: &str = "/var/cache/engine";
 
 /// Returns the bootstrap script for any POSIX shell. It is one line without single quotes,
 /// backslashes or exclamation marks, so that it also survives csh and fish. It only trusts
@@ -29,7 +29,7 @@ const SHARED_DIR: &str = "/var/cache/engine";
 pub(super) fn script(
     agents: &[(Arc<Executable>, Identity)],
     formats: &[UploadFormat],
-    claim: Option<&str>,
+    arguments: &[&str],
     location: AgentLocation,
     fallback_dir: Option<&str>,
 ) -> String {
@@ -133,7 +133,7 @@ pub(super) fn script(
         "d=; i=$(id -u); R=$((S + T)); w=full; seek".to_owned(),
         // Only root can modify the shared agent, and it was verified on upload.
         format!(
-            "if [ -z \"$d\" ] && [ \"$(stat -c \"%u %a\" {SHARED_DIR} 2>/dev/null)\" = \"0 755\" ] && \
+            "if [ -z \"$d\" ] && [ -x \"{SHARED_DIR}/agent-$H\" ] && [ \"$(stat -c \"%u %a\" {SHARED_DIR} 2>/dev/null)\" = \"0 755\" ] && \
              [ \"$(stat -c \"%u %a %s\" \"{SHARED_DIR}/agent-$H\" 2>/dev/null)\" = \"0 755 $S\" ]; then d={SHARED_DIR}; fi"
         ),
         "if [ -z \"$d\" ] && [ -n \"$C\" ]; then H=$C; S=$T; w=core; seek; fi".to_owned(),
@@ -151,7 +151,7 @@ pub(super) fn script(
         ),
         "umask \"$u\"; fi".to_owned(),
         "say have $k".to_owned(),
-        format!("exec \"$d/agent-$H\" {}", arguments(claim).join(" ")),
+        format!("exec \"$d/agent-$H\" {}", arguments.join(" ")),
     ];
     lines.join("; ")
 }

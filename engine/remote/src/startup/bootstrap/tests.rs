@@ -5,6 +5,8 @@ use crate::startup::executable::{Executable, Identity};
 use crate::startup::platform::Platform;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tokio::io::AsyncReadExt;
 
 const CLAIM: &str = "Y2xhaW0";
 
@@ -37,7 +39,7 @@ async fn run_bootstrap(
             script(
                 &program.agents().await?,
                 &forms,
-                Some(CLAIM),
+                &arguments(Some(CLAIM)),
                 AgentLocation::Home,
                 program.fallback_dir_of("web").as_deref()
             )
@@ -48,7 +50,9 @@ async fn run_bootstrap(
             .chain(["-c", &line])
             .collect();
         let channel = Channel::spawn_local("/usr/bin/env".as_ref(), "env".as_ref(), &args).unwrap();
-        match drive_bootstrap("web", channel, program, None, std::future::pending()).await? {
+        let mut shell = Shell::new("web", channel, None, agent_log::capture_stderr);
+        let message = shell.read_message().await?;
+        match drive_bootstrap(shell, message, program).await? {
             StartOutcome::OtherPlatform(uname) => program.load_agent_for("web", &uname)?,
             received => {
                 if let Some(started) = received.started_or_drop_compression(&mut forms)? {
@@ -90,7 +94,7 @@ fn script_works_in_every_login_shell() {
         let script = script(
             &[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })],
             &UploadFormat::ALL,
-            None,
+            &arguments(None),
             location,
             Some("$HOME/tmp"),
         );

@@ -224,6 +224,9 @@ pub(crate) async fn send_with_journal_step(
     if request.record.as_ref().is_some_and(|record| record.secret) {
         request.secrets = Secrets::new(redactor.secret_strings(), scope.hidden);
     }
+    if traits.gathers_standard_facts || traits.runs_external_module {
+        request.python_candidates = super::python_choice::python_candidates(ctx, scope, target);
+    }
     request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
     if live && recording_host.is_some() && !modules::registry::is_read_only(module) {

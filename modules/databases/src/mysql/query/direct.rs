@@ -7,9 +7,10 @@ use crate::mysql::{Client, Table};
 use host::clients::http::{Request, tls_handshake};
 use host::{Command, Host};
 use protocol::outcome::ModuleError;
+use protocol::unstable::name_service::resolve_host;
 use rustix::net::sockopt::{Timeout, set_socket_timeout};
 use std::io;
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
@@ -173,7 +174,7 @@ fn verifies_server(client: &Client, host: &mut Host) -> bool {
 
 fn connect_tcp(server: &str, port: u16, timeout: Option<Duration>) -> io::Result<TcpStream> {
     let mut result = Err(io::Error::other("the host name could not be resolved"));
-    for address in (server, port).to_socket_addrs()? {
+    for address in resolve_host(server, port)? {
         result = result.or_else(|_| match timeout {
             Some(timeout) => TcpStream::connect_timeout(&address, timeout),
             None => TcpStream::connect(address),

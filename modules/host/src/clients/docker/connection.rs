@@ -2,9 +2,10 @@
 
 use super::Engine;
 use crate::clients::http::{Request, tls_handshake};
+use protocol::unstable::name_service::resolve_host;
 use rustls::{ClientConnection, StreamOwned};
 use std::io::{self, Error, Read, Write};
-use std::net::{Shutdown, TcpStream, ToSocketAddrs};
+use std::net::{Shutdown, TcpStream};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::process::{Child, Command, Stdio};
@@ -125,8 +126,8 @@ pub(super) fn open(
         other => return Err(format!("{other} connections are not supported")),
     };
     let authority = rest.trim_end_matches('/');
-    let (name, _) = authority.rsplit_once(':').ok_or("the address has no port")?;
-    let stream = connect_tcp(authority, timeout)?;
+    let (name, port) = authority.rsplit_once(':').ok_or("the address has no port")?;
+    let stream = connect_tcp(name, port.parse().map_err(|_| "invalid port value")?, timeout)?;
     stream
         .set_read_timeout(timeout)
         .and_then(|()| stream.set_write_timeout(timeout))
@@ -143,10 +144,10 @@ pub(super) fn open(
     Ok(Box::new(tls_handshake(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
 }
 
-/// Connects to the first reachable address of `host:port`. `timeout` applies to each attempt.
-fn connect_tcp(authority: &str, timeout: Option<Duration>) -> Result<TcpStream, String> {
+/// Connects to the first reachable address of a host. `timeout` applies to each attempt.
+fn connect_tcp(name: &str, port: u16, timeout: Option<Duration>) -> Result<TcpStream, String> {
     let mut last_error = "the host name is not known".to_string();
-    for address in authority.to_socket_addrs().map_err(|e| e.to_string())? {
+    for address in resolve_host(name, port).map_err(|e| e.to_string())? {
         let connection = timeout.map_or_else(
             || TcpStream::connect(address),
             |timeout| TcpStream::connect_timeout(&address, timeout),

@@ -1,7 +1,9 @@
 //! A connection pool, so that many requests to one service need only one handshake.
 
+use super::environment::env_var;
 use super::proxy::AbsoluteTargetConnector;
 use super::reason::ReasonPhraseRecorder;
+use super::resolver::NameServiceResolver;
 use super::unix_socket::{NoResolver, UnixConnector};
 use super::{Pem, Request, tls};
 use std::path::PathBuf;
@@ -9,7 +11,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use ureq::Body;
 use ureq::http::{Request as HttpRequest, Response, Uri};
-use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{ConnectProxyConnector, Connector, TcpConnector};
 
 /// The maximum number of idle connections in a pool. Concurrent requests each use their own
@@ -23,6 +24,30 @@ pub struct ConnectionPool {
     idle: Arc<Mutex<Vec<(PoolKey, PooledClient)>>>,
     /// The Unix socket that replaces TCP, if any.
     socket: Option<PathBuf>,
+    /// See [`Request::with_urllib_trust`].
+    has_urllib_trust: bool,
+}
+
+impl Request {
+    /// Trusts the servers that Ansible's `uri` does, which also reads the system's certificate
+    /// directories and accepts a common name. The libraries for cloud APIs, Docker and Kubernetes
+    /// are stricter. The request gets connections of its own.
+    #[doc(hidden)]
+    pub fn with_urllib_trust(mut self) -> Request {
+        let socket = self.connections.and_then(|pool| pool.socket);
+        self.connections =
+            Some(ConnectionPool { socket, has_urllib_trust: true, ..ConnectionPool::default() });
+        self
+    }
+
+    pub(super) fn has_urllib_trust(&self) -> bool {
+        self.connections.as_ref().is_some_and(|pool| pool.has_urllib_trust)
+    }
+
+    /// Returns the file that replaces the system's CA bundle.
+    pub(super) fn ca_file(&self) -> Option<PathBuf> {
+        self.ca_path.clone().or_else(|| env_var(self, "SSL_CERT_FILE").map(PathBuf::from))
+    }
 }
 
 impl std::fmt::Debug for ConnectionPool {
@@ -54,7 +79,7 @@ impl PoolKey {
             ),
             proxy: proxy.cloned(),
             validate_certs: request.validate_certs,
-            ca_path: request.ca_path.clone(),
+            ca_path: request.ca_file(),
             client_certificate: request.client_certificate.clone(),
             pem: request.pem.clone(),
             server_name: request.server_name.clone(),
@@ -81,7 +106,7 @@ impl ConnectionPool {
     /// Returns a connection to the pool for reuse, unless the pool is full.
     pub(super) fn return_to_pool(&self, pool_key: PoolKey, client: PooledClient) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        if idle.len() < MAX_IDLE_CONNECTIONS && self.socket.is_none() {
+        if idle.len() < MAX_IDLE_CONNECTIONS && self.socket.is_none() && !self.has_urllib_trust {
             idle.push((pool_key, client));
         }
     }
@@ -119,7 +144,7 @@ impl PooledClient {
         let connector = connector.chain(reason_phrase.clone()).chain(target_connector);
         let agent = match socket {
             Some(_) => ureq::Agent::with_parts(config, connector, NoResolver),
-            None => ureq::Agent::with_parts(config, connector, DefaultResolver::default()),
+            None => ureq::Agent::with_parts(config, connector, NameServiceResolver),
         };
         PooledClient { agent, reason_phrase }
     }

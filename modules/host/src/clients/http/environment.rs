@@ -6,7 +6,7 @@ use ureq::http::Uri;
 
 /// Returns an environment variable from the request, else from this process. An empty value gives
 /// `None`.
-fn env_var(request: &Request, name: &str) -> Option<String> {
+pub(super) fn env_var(request: &Request, name: &str) -> Option<String> {
     let task_value =
         request.environment.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.clone());
     task_value.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
@@ -78,7 +78,7 @@ pub(super) fn netrc_credentials(request: &Request) -> Option<(String, String)> {
     let path =
         path.or_else(|| env_var(request, "HOME").map(|home| Path::new(&home).join(".netrc")))?;
     let text = std::fs::read_to_string(path).ok()?;
-    let uri: Uri = request.url.parse().ok()?;
+    let uri = super::parse_url(&request.url).ok()?;
     find_netrc_credentials(&text, uri.host()?)
 }
 

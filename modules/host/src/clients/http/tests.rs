@@ -14,12 +14,26 @@ fn passwords_are_removed_from_urls() {
 
 #[test]
 fn certificate_errors_use_openssl_wording() {
-    let output = "io: invalid peer certificate: certificate not valid for name \"a.example\"; certificate is only valid for DnsName(\"b.example\")";
-    let words = certificate_problem(output).unwrap();
-    assert!(words.starts_with("certificate verify failed: Hostname mismatch, certificate is not valid for 'a.example' ("), "{words}");
-    let words = certificate_problem("invalid peer certificate: UnknownIssuer");
-    assert_eq!(words.as_deref(), Some("certificate verify failed: UnknownIssuer"));
-    assert_eq!(certificate_problem("connection refused"), None);
+    use rustls::CertificateError::{NotValidForNameContext, UnknownIssuer};
+    let message = |problem| {
+        error_message(std::io::Error::other(rustls::Error::InvalidCertificate(problem)).into())
+    };
+    let expected = "a.example".try_into().unwrap();
+    assert_eq!(
+        message(NotValidForNameContext { expected, presented: Vec::new() }),
+        "certificate verify failed: Hostname mismatch, certificate is not valid for 'a.example'"
+    );
+    assert_eq!(
+        message(UnknownIssuer),
+        "certificate verify failed: unable to get local issuer certificate"
+    );
+}
+
+#[test]
+fn a_query_may_contain_json() {
+    let uri = parse_url(r#"http://a/b?q={"n":[">1","%20"]}"#).unwrap();
+    assert_eq!(uri.query(), Some("q={%22n%22:[%22%3E1%22,%22%20%22]}"));
+    assert!(parse_url("http://a/?q=\r\nHost: b").is_err());
 }
 
 /// Starts a server that sends `answers` in order. Returns its URL and a thread that yields each

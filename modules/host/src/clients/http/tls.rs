@@ -1,16 +1,20 @@
-//! TLS with OpenSSL's trust semantics: the server's own certificate may be a trust anchor.
+//! TLS connections.
+
+mod errors;
+mod openssl;
+mod roots;
+mod verifier;
+
+pub(super) use errors::describe as describe_error;
 
 use super::{Pem, Request};
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
+use roots::RootSources;
+use rustls::client::danger::ServerCertVerifier;
+use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{
-    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore,
-    SignatureScheme, StreamOwned,
-};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{ClientConfig, ClientConnection, InconsistentKeys, StreamOwned};
 use std::fs;
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -20,15 +24,7 @@ use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport,
     TransportAdapter,
 };
-
-/// The locations of the CA bundle on common distributions.
-const CA_BUNDLE_PATHS: &[&str] = &[
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
+use verifier::CertificateVerifier;
 
 /// An error in setting up a TLS connection.
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +44,8 @@ pub(super) enum TlsSetupError {
 #[derive(Debug)]
 pub(super) struct TlsConnector {
     validate: bool,
-    ca_path: Option<PathBuf>,
+    roots: RootSources,
+    accepts_common_name: bool,
     client_certificate: Option<(PathBuf, Option<PathBuf>)>,
     pem: Pem,
     /// The name expected in the server's certificate, if it differs from the URL's host.
@@ -58,20 +55,25 @@ pub(super) struct TlsConnector {
 }
 
 impl TlsConnector {
-    /// Takes the TLS options from a request, with `SSL_CERT_FILE` as the default CA file.
+    /// Takes the TLS options from a request.
     pub(super) fn of(request: &Request) -> TlsConnector {
-        let ca_path = request
-            .ca_path
-            .clone()
-            .or_else(|| std::env::var_os("SSL_CERT_FILE").map(PathBuf::from));
         TlsConnector {
             validate: request.validate_certs,
-            ca_path,
+            roots: RootSources::of(request),
+            accepts_common_name: request.has_urllib_trust(),
             client_certificate: request.client_certificate.clone(),
             pem: request.pem.clone(),
             server_name: request.server_name.clone(),
             client_config: OnceLock::new(),
         }
+    }
+
+    fn verifier(&self, provider: &CryptoProvider) -> Result<CertificateVerifier, Error> {
+        Ok(CertificateVerifier {
+            algorithms: provider.signature_verification_algorithms,
+            roots: self.validate.then(|| self.roots.load()).transpose()?,
+            accepts_common_name: self.accepts_common_name,
+        })
     }
 
     /// Returns the rustls configuration, building it on first use.
@@ -80,13 +82,8 @@ impl TlsConnector {
             return Ok(settings.clone());
         }
         let provider = Arc::new(ring::default_provider());
-        let verifier = CertificateVerifier::new(
-            self.validate,
-            self.ca_path.as_deref(),
-            self.pem.authorities.clone(),
-            &provider,
-        )?;
-        let builder = ClientConfig::builder_with_provider(provider)
+        let verifier = self.verifier(&provider)?;
+        let builder = ClientConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .map_err(tls_error)?;
         let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
@@ -94,17 +91,21 @@ impl TlsConnector {
             (Some((certificate, key)), _) => {
                 let private_key = PrivateKeyDer::from_pem_slice(key)
                     .map_err(|e| file_error(Path::new("the client's key"), &e))?;
-                builder
-                    .with_client_auth_cert(parse_certificates(certificate), private_key)
-                    .map_err(tls_error)?
+                builder.with_client_cert_resolver(client_identity(
+                    certificate,
+                    private_key,
+                    &provider,
+                )?)
             }
             (None, Some((certificate, key))) => {
                 let key = key.as_ref().unwrap_or(certificate);
                 let private_key =
                     PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| file_error(key, &e))?;
-                builder
-                    .with_client_auth_cert(parse_certificates(&read(certificate)?), private_key)
-                    .map_err(tls_error)?
+                builder.with_client_cert_resolver(client_identity(
+                    &read(certificate)?,
+                    private_key,
+                    &provider,
+                )?)
             }
             (None, None) => builder.with_no_client_auth(),
         };
@@ -155,15 +156,32 @@ pub fn verify_certificate_chain(
     let chain: Vec<CertificateDer<'_>> =
         chain.iter().map(|der| CertificateDer::from(der.as_slice())).collect();
     let (leaf, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
-    let TlsConnector { validate, ca_path, pem, .. } = TlsConnector::of(request);
-    let provider = Arc::new(ring::default_provider());
-    let verifier =
-        CertificateVerifier::new(validate, ca_path.as_deref(), pem.authorities, &provider)
-            .map_err(super::error_message)?;
+    let verifier = TlsConnector::of(request)
+        .verifier(&ring::default_provider())
+        .map_err(super::error_message)?;
     verifier
         .verify_server_cert(leaf, intermediates, &name, &[], UnixTime::now())
         .map(drop)
-        .map_err(|error| error.to_string())
+        .map_err(|error| describe_error(&error))
+}
+
+/// Pairs a client certificate with its key. The server judges the certificate, so it may be one
+/// that rustls cannot parse, such as X.509 version 1.
+fn client_identity(
+    pem: &[u8],
+    key: PrivateKeyDer<'static>,
+    provider: &CryptoProvider,
+) -> Result<Arc<SingleCertAndKey>, Error> {
+    let key = provider.key_provider.load_private_key(key).map_err(tls_error)?;
+    let identity = CertifiedKey::new(parse_certificates(pem), key);
+    match identity.keys_match() {
+        Ok(())
+        | Err(
+            rustls::Error::InvalidCertificate(_)
+            | rustls::Error::InconsistentKeys(InconsistentKeys::Unknown),
+        ) => Ok(Arc::new(identity.into())),
+        Err(error) => Err(tls_error(error)),
+    }
 }
 
 /// Wraps a rustls error as an error of the HTTP client.
@@ -244,115 +262,6 @@ impl Transport for TlsTransport {
 
     fn is_tls(&self) -> bool {
         true
-    }
-}
-
-/// Verifies server certificates.
-#[derive(Debug)]
-struct CertificateVerifier {
-    provider: Arc<CryptoProvider>,
-    /// The certificate chain verifier, or `None` if verification is disabled.
-    chain_verifier: Option<Arc<WebPkiServerVerifier>>,
-    /// The trusted certificates.
-    roots: Vec<CertificateDer<'static>>,
-}
-
-impl CertificateVerifier {
-    fn new(
-        validate: bool,
-        ca_path: Option<&Path>,
-        pem: Option<Vec<u8>>,
-        provider: &Arc<CryptoProvider>,
-    ) -> Result<CertificateVerifier, Error> {
-        let provider = provider.clone();
-        if !validate {
-            return Ok(CertificateVerifier { provider, chain_verifier: None, roots: Vec::new() });
-        }
-        let bundle = match (pem, ca_path) {
-            (Some(pem), _) => Some(pem),
-            (None, Some(path)) => Some(read(path)?),
-            (None, None) => CA_BUNDLE_PATHS.iter().find_map(|path| fs::read(path).ok()),
-        };
-        let mut store = RootCertStore::empty();
-        let roots = bundle.as_deref().map(parse_certificates).unwrap_or_default();
-        store.add_parsable_certificates(roots.iter().cloned());
-        if bundle.is_none() {
-            // Fall back to Mozilla's root certificates, embedded at build time.
-            store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
-        }
-        let bundle_error = |e| file_error(ca_path.unwrap_or(Path::new(CA_BUNDLE_PATHS[0])), &e);
-        let chain_verifier =
-            WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
-                .build()
-                .map_err(bundle_error)?;
-        Ok(CertificateVerifier { provider, chain_verifier: Some(chain_verifier), roots })
-    }
-}
-
-/// Returns true if a certificate was rejected only because it is a CA certificate used by a server.
-/// The validity period is checked earlier.
-fn is_ca_used_as_end_entity(error: &rustls::Error) -> bool {
-    let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else {
-        return false;
-    };
-    other.0.downcast_ref::<webpki::Error>() == Some(&webpki::Error::CaUsedAsEndEntity)
-}
-
-impl ServerCertVerifier for CertificateVerifier {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let Some(chain_verifier) = &self.chain_verifier else {
-            return Ok(ServerCertVerified::assertion());
-        };
-        match chain_verifier.verify_server_cert(
-            end_entity,
-            intermediates,
-            server_name,
-            ocsp_response,
-            now,
-        ) {
-            // `openssl req -x509` creates a CA certificate. A user who trusts it means to trust the
-            // server that presents it.
-            Err(error)
-                if is_ca_used_as_end_entity(&error)
-                    && self.roots.iter().any(|root| root == end_entity) =>
-            {
-                rustls::client::verify_server_name(
-                    &ParsedCertificate::try_from(end_entity)?,
-                    server_name,
-                )?;
-                Ok(ServerCertVerified::assertion())
-            }
-            result => result,
-        }
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
     }
 }
 

@@ -10,7 +10,7 @@ use super::parts::PartIndex;
 use super::secret_names::MASK;
 use super::tracker::size_and_mtime;
 use crate::Host;
-use crate::accounts::{parse_group, parse_passwd};
+use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::attributes::path_info::format_mode;
 use crate::files::content::desired::{AS_DECLARED, display_content};
 use crate::files::edit::crontabs::Crontab;
@@ -82,15 +82,10 @@ pub(super) fn account_name(
     let name = if digest(recorded_name) == id.name {
         Some(recorded_name.to_owned())
     } else {
-        let text = host
-            .files()
-            .read_if_exists(Path::new(if is_group { "/etc/group" } else { "/etc/passwd" }))?
-            .unwrap_or_default();
-        let text = String::from_utf8_lossy(&text);
         let names: Vec<String> = if is_group {
-            parse_group(&text).into_iter().map(|group| group.name).collect()
+            host.local_accounts::<GroupEntry>()?.into_iter().map(|group| group.name).collect()
         } else {
-            parse_passwd(&text).into_iter().map(|user| user.name).collect()
+            host.local_accounts::<PasswdEntry>()?.into_iter().map(|user| user.name).collect()
         };
         names.into_iter().find(|name| digest(name) == id.name)
     };

@@ -7,7 +7,7 @@ use super::prune::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
 use super::{compare, mount_removal, policy, removal_check};
 use crate::Host;
-use crate::accounts::parse_group;
+use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
 use crate::firewall::{Backend, Edit, OpenPorts};
@@ -16,6 +16,7 @@ use protocol::change::{Action, Change};
 use protocol::model::kind::{Kind, Mechanism};
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
+use protocol::unstable::name_service::Key;
 use protocol::value::{Map, Value};
 use std::path::Path;
 
@@ -149,15 +150,8 @@ fn prepare_group(host: &mut Host, orphan: &Orphan) -> Result<RemovalStep, Module
 
 /// Returns true if a group is the primary or a supplementary group of any user.
 pub(super) fn has_members(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
-    let read = |host: &mut Host, file| {
-        Ok::<_, ModuleError>(encoding::decode_lossless(
-            &host.files().read_if_exists(Path::new(file))?.unwrap_or_default(),
-        ))
-    };
-    let group =
-        parse_group(&read(host, "/etc/group")?).into_iter().find(|group| group.name == name);
-    if let Some(group) = group {
-        let users = crate::accounts::parse_passwd(&read(host, "/etc/passwd")?);
+    if let Some(group) = host.find_local_account::<GroupEntry>(Key::Name(name))? {
+        let users = host.local_accounts::<PasswdEntry>()?;
         for member in users
             .into_iter()
             .filter(|user| user.gid == group.gid)

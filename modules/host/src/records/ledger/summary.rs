@@ -5,14 +5,17 @@ use super::model::{Ledger, RecordedRun};
 use super::queries::Summary;
 use super::source::InventoryId;
 use crate::Host;
-use crate::accounts::parse_passwd;
 use crate::state_files::store;
 use indexmap::IndexSet;
 use protocol::ledger::TaskOwner;
+use protocol::unstable::name_service::{self, Key, PasswdEntry};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+
+/// Where a user's records are, relative to the home directory.
+const STATE_DIRECTORY: &str = ".local/state/engine";
 
 /// One user's part of a machine's record, for all projects and host names.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -116,18 +119,17 @@ impl Ledger {
     }
 }
 
-/// Returns the local users who have, or may have, records in their homes. An explicit state
+/// Returns the users who have, or may have, records in their homes. An explicit state
 /// directory is a record of its own, so it has no other parts.
 fn users_with_records() -> BTreeSet<String> {
     if std::env::var_os("XDG_STATE_HOME").is_some() {
         return BTreeSet::new();
     }
-    // A system without this file has no other local users.
-    let passwd = std::fs::read("/etc/passwd").unwrap_or_default();
-    parse_passwd(&String::from_utf8_lossy(&passwd))
+    name_service::local_accounts::<PasswdEntry>()
         .into_iter()
+        .chain(directory_users_with_state())
         .filter(|user| {
-            let directory = Path::new(&user.home).join(".local/state/engine");
+            let directory = Path::new(&user.home).join(STATE_DIRECTORY);
             user.uid != 0
                 && std::fs::metadata(&directory).is_ok_and(|stat| stat.uid() == user.uid)
                 && ["ledger.json", "undo"]
@@ -136,4 +138,33 @@ fn users_with_records() -> BTreeSet<String> {
         })
         .map(|user| user.name)
         .collect()
+}
+
+/// Returns the owners of the state directories in `/home/USER` and `/home/DOMAIN/USER`, because a
+/// directory's users cannot be listed.
+fn directory_users_with_state() -> Vec<PasswdEntry> {
+    if !name_service::has_directory::<PasswdEntry>() || has_network_homes() {
+        return Vec::new();
+    }
+    let children = |path: &Path| std::fs::read_dir(path).into_iter().flatten().flatten();
+    let mut homes = Vec::new();
+    for entry in children(Path::new("/home")) {
+        if entry.metadata().is_ok_and(|stat| stat.is_dir() && stat.uid() == 0) {
+            homes.extend(children(&entry.path()));
+        } else {
+            homes.push(entry);
+        }
+    }
+    let states = homes.iter().filter_map(|home| home.path().join(STATE_DIRECTORY).metadata().ok());
+    states.filter_map(|stat| name_service::user(Key::Id(stat.uid()))).collect()
+}
+
+/// Returns true if a search of `/home` could mount or visit the homes of a whole company.
+fn has_network_homes() -> bool {
+    let Ok(mounts) = std::fs::read("/proc/self/mounts") else { return true };
+    String::from_utf8_lossy(&mounts).lines().any(|line| {
+        let mut fields = line.split(' ').skip(1);
+        fields.next().is_some_and(|path| Path::new(path).starts_with("/home"))
+            && matches!(fields.next(), Some("autofs" | "nfs" | "nfs4" | "cifs"))
+    })
 }

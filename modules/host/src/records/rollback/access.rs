@@ -6,7 +6,7 @@
 //! rolls back only what `evidence.rs` justifies.
 
 use super::evidence::{self, Lockout};
-use super::login::{Login, bus_agent_pid, controller_login, ssh_connection};
+use super::login::{Login, bus_agent_pid, controller_login, ssh_connection, unidentified_login};
 pub use super::login_changes::may_affect_logins;
 use super::login_changes::{classify_login_command, enabled_firewall, may_lock_out};
 use super::login_state::{LoginState, LoginTarget};
@@ -27,7 +27,7 @@ use protocol::outcome::ModuleError;
 use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -99,7 +99,11 @@ impl Host {
                 .for_each(|tracker| tracker.changed |= enabled_firewall(change).is_some());
             return;
         }
-        if self.memory.module_run.get::<LockoutTracker>().is_none() || !may_lock_out(change) {
+        if self.memory.module_run.get::<LockoutTracker>().is_none() {
+            return;
+        }
+        self.warn_once_if_login_is_unidentified();
+        if !may_lock_out(change) {
             return;
         }
         // Take the state out, so that the backup's own commands are not tracked.
@@ -112,6 +116,17 @@ impl Host {
             ));
         }
         self.memory.module_run.set(tracker);
+    }
+
+    fn warn_once_if_login_is_unidentified(&mut self) {
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+        if let Some(user) = unidentified_login()
+            && !HAS_WARNED.swap(true, Ordering::Relaxed)
+        {
+            self.warn(format!(
+                "the name service has no account for the login user {user}, so the lockout guard cannot roll back commands, or changes to that user's keys and home"
+            ));
+        }
     }
 
     /// Snapshots the login configuration before the first command of a module run, for
@@ -272,6 +287,13 @@ impl Host {
     ) -> Result<Option<String>, ModuleError> {
         let Some(user) = self.accounts().user(name)? else { return Ok(None) };
         let (uid, gid, quoted_name) = (user.entry.uid, user.entry.gid, quoted(name));
+        // Only its local groups can change. Recreating it would hide the directory's account.
+        if self.accounts().is_directory_user(name)? {
+            return Ok(Some(format!(
+                "usermod -G {} -- {quoted_name}",
+                quoted(&user.groups.join(","))
+            )));
+        }
         let recreate = format!(
             "getent group {gid} >/dev/null || groupadd -g {gid} -- {quoted_name}; \
              getent passwd {quoted_name} >/dev/null || useradd -M -u {uid} -g {gid} -- {quoted_name}"

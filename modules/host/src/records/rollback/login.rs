@@ -1,7 +1,7 @@
 //! The SSH login or message bus that the controller used.
 
-use crate::accounts::parse_passwd;
 use crate::state_files::run_lock::ancestor_pids;
+use protocol::unstable::name_service::{self, Key};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;
@@ -13,22 +13,39 @@ pub(super) struct Login {
     pub shell: String,
     /// The port on which sshd accepted the connection; `None` on an outbound-only host.
     pub ssh_port: Option<u16>,
+    /// True if the login also depends on the name service.
+    pub is_directory_user: bool,
 }
 
-/// Returns the login that this agent runs under, found once from its ancestor processes; `None` if
-/// the controller uses neither SSH nor a message bus.
+/// Returns the login that this agent runs under; `None` if the controller uses neither SSH nor a
+/// message bus, or if the account is unknown.
 pub(super) fn controller_login() -> Option<&'static Login> {
-    static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
+    find_login()?.as_ref().ok()
+}
+
+/// Returns the name or UID of the login if the name service has no such account.
+pub(super) fn unidentified_login() -> Option<&'static String> {
+    find_login()?.as_ref().err()
+}
+
+/// Finds the login once, from the ancestor processes.
+fn find_login() -> Option<&'static Result<Login, String>> {
+    static LOGIN: OnceLock<Option<Result<Login, String>>> = OnceLock::new();
     let find = || {
-        let mut users = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?).into_iter();
         let (user, ssh_port) = if let Some(name) = inherited_env_var("ENGINE_BUS_USER=") {
-            (users.find(|user| user.name == name)?, None)
+            (name_service::user(Key::Name(&name)).ok_or(name), None)
         } else {
             let uid = ssh_login_uid()?;
             let port = ssh_connection().map_or(22, |connection| connection.server_port);
-            (users.find(|user| user.uid == uid)?, Some(port))
+            (name_service::user(Key::Id(uid)).ok_or_else(|| uid.to_string()), Some(port))
         };
-        Some(Login { user: user.name, home: user.home, shell: user.shell, ssh_port })
+        Some(user.map(|user| Login {
+            is_directory_user: name_service::local_user(Key::Name(&user.name)).is_none(),
+            user: user.name,
+            home: user.home,
+            shell: user.shell,
+            ssh_port,
+        }))
     };
     LOGIN.get_or_init(find).as_ref()
 }

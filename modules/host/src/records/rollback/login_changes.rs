@@ -52,8 +52,24 @@ const LOGIN_PATHS: &[&str] = &[
     "/usr/bin/sudo",
 ];
 
+/// Prefixes of the paths that a directory user also needs in order to log in.
+const DIRECTORY_PATHS: &[&str] = &[
+    "/etc/authselect",
+    "/etc/krb5",
+    "/etc/nslcd.conf",
+    "/etc/nsswitch.conf",
+    "/etc/samba/smb.conf",
+    "/etc/sssd",
+    "/var/lib/extrausers",
+];
+
+fn has_directory_login() -> bool {
+    controller_login().is_some_and(|login| login.is_directory_user)
+}
+
 fn guarded_paths() -> impl Iterator<Item = &'static str> {
-    [NETWORK_PATHS, SSH_SERVER_PATHS, LOGIN_PATHS].into_iter().flatten().copied()
+    let directory_paths = if has_directory_login() { DIRECTORY_PATHS } else { &[] };
+    [NETWORK_PATHS, SSH_SERVER_PATHS, LOGIN_PATHS, directory_paths].into_iter().flatten().copied()
 }
 
 /// Returns true if `path` starts with one of the prefixes, or is a directory above one.
@@ -262,7 +278,10 @@ pub(super) fn is_ssh_server_unit(name: &str) -> bool {
 
 /// Returns true if a unit is an SSH, login, network or firewall service.
 fn unit_affects_login(name: &str) -> bool {
-    is_network_unit(name) || is_ssh_server_unit(name) || unit_stem(name) == "sssd"
+    is_network_unit(name)
+        || is_ssh_server_unit(name)
+        || unit_stem(name) == "sssd"
+        || matches!(unit_stem(name), "nslcd" | "winbind") && has_directory_login()
 }
 
 /// Returns `Some` if a command line runs a program that may change who can log in, with the

@@ -174,11 +174,7 @@ fn home_dir(user: &str) -> Option<String> {
     }
     // Tasks may create users.
     require_file_access().ok()?;
-    let accounts = std::fs::read_to_string("/etc/passwd").ok()?;
-    accounts.lines().find_map(|line| {
-        let fields: Vec<&str> = line.split(':').collect();
-        (fields.first() == Some(&user)).then(|| fields.get(5).map(ToString::to_string)).flatten()
-    })
+    protocol::arguments::home_of(user)
 }
 
 /// Expands a leading `~` or `~user` to the home directory.

@@ -10,7 +10,6 @@ use super::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
 use super::resource::{Resource, ServiceManager};
 use super::secrecy::has_private_key;
 use super::store::UndoLogWriter;
-use crate::accounts::parse_group;
 use crate::firewall::{Backend, OpenPorts};
 use crate::records::ledger::model::{is_path_kind, to_path};
 use crate::records::ledger::secret_names::TaskSecrets;
@@ -26,6 +25,7 @@ use protocol::model::kind::{Kind, Mechanism};
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::protection::removed_home;
+use protocol::unstable::name_service::{self, GroupEntry};
 use protocol::value::Value;
 use protocol::wire::{Completion, Encoded, Request};
 use std::path::{Path, PathBuf};
@@ -755,8 +755,8 @@ impl Recorder<'_> {
     fn watch_group(&mut self, change: &Change) {
         self.watch(Resource::new(Kind::Group, change.name.clone()), ObserveOptions::CONTENT);
         if change.action == Action::Delete {
-            // A group that is not in this file has no local members.
-            let groups = parse_group(&std::fs::read_to_string("/etc/group").unwrap_or_default());
+            // Only local groups can be removed.
+            let groups = name_service::local_accounts::<GroupEntry>();
             let matching = groups.into_iter().filter(|group| group.name == change.name);
             for member in matching.flat_map(|group| group.members) {
                 self.watch(Resource::new(Kind::User, member), ObserveOptions::CONTENT);

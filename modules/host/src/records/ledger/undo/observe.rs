@@ -62,7 +62,7 @@ pub(super) fn observe(
         Some(Kind::File) => observe_path(host, &to_path(name), options),
         Some(Kind::User) => observe_user(host, name),
         Some(Kind::Group) => {
-            let group = host.accounts().group(name)?.filter(|group| group.name == *name);
+            let group = host.accounts().group_named(name, true)?;
             let state = group.map(|group| fields([("gid", optional_number(group.gid))]));
             Ok(Observation { state, content: None })
         }
@@ -165,6 +165,9 @@ fn observe_user(host: &mut Host, name: &str) -> Result<Observation, ModuleError>
         ("home", user.entry.home),
         ("shell", user.entry.shell),
     ]);
+    if host.accounts().is_directory_user(name)? {
+        state.extend(fields([("directory", true.to_string())]));
+    }
     let Some(shadow) = user.shadow else { return Ok(Observation::of(state)) };
     state.extend(fields([
         ("locked", shadow.hash.starts_with('!').to_string()),

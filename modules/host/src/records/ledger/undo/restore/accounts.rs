@@ -121,6 +121,11 @@ impl Restorer<'_> {
             self.answer.new_users.push(name.to_owned());
             return require_fully_restored(&target);
         };
+        if bool_field(wanted, "directory") == Some(true)
+            && !self.host.accounts().is_directory_user(name)?
+        {
+            return Err("it was a directory account, and no longer is; `user` with `local: true` and `state: absent` removes a local account that hides it".into());
+        }
         let value_if_changed = |name: &str| {
             let is_same = current
                 .as_ref()
@@ -176,7 +181,7 @@ impl Restorer<'_> {
         if target.state.is_some() {
             return require_fully_restored(&target);
         }
-        let group = self.host.accounts().group(name)?.filter(|group| group.name == name);
+        let group = self.host.accounts().group_named(name, true)?;
         self.host.accounts().remove_user(name, false, false, false)?;
         // `userdel` also removes a group of the same name that existed before the user.
         let is_new = history
