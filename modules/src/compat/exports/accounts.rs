@@ -9,7 +9,8 @@ pub mod group {
 }
 
 pub mod htpasswd {
-    pub use ::system::accounts::htpasswd::{Args, MODULE, MODULE_TRAITS, Scheme, State};
+    pub use ::system::accounts::htpasswd::released::{Args, Scheme};
+    pub use ::system::accounts::htpasswd::{MODULE, MODULE_TRAITS, State};
 }
 
 pub mod pam_limits {

@@ -1,5 +1,8 @@
 //! The `htpasswd` module: manages users in web server password files.
 
+mod bcrypt_hash;
+pub mod released;
+
 use crate::files::edit::lineinfile::create_parents;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -19,7 +22,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! {
     pub enum Scheme {
         Apr = "apr_md5_crypt", Md5 = "md5_crypt", Sha256 = "sha256_crypt" | "host_apache24" | "portable_apache24", Sha512 = "sha512_crypt",
-        Sha1 = "ldap_sha1" | "portable_apache22" | "host_apache22", Plaintext = "plaintext",
+        Sha1 = "ldap_sha1" | "portable_apache22" | "host_apache22", Plaintext = "plaintext", Bcrypt = "bcrypt",
     }
 }
 
@@ -158,6 +161,10 @@ fn hash_password(
         Scheme::Sha1 => {
             Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes()))))
         }
+        Scheme::Bcrypt => {
+            let digest = Sha256::digest(salt);
+            Ok(bcrypt_hash::create(password, std::array::from_fn(|index| digest[index])))
+        }
         Scheme::Apr => openssl_passwd("-apr1", password, salt, host),
         Scheme::Md5 => openssl_passwd("-1", password, salt, host),
         Scheme::Sha256 => openssl_passwd("-5", password, salt, host),
@@ -196,6 +203,9 @@ fn password_matches(password: &str, hash: &str, host: &mut Host) -> Result<bool,
     if let Some(digest) = hash.strip_prefix("{SHA}") {
         return Ok(digest == STANDARD.encode(Sha1::digest(password.as_bytes())));
     }
+    if let Some(matches) = bcrypt_hash::verify(password, hash) {
+        return Ok(matches);
+    }
     for (prefix, flag) in [("$apr1$", "-apr1"), ("$1$", "-1"), ("$5$", "-5"), ("$6$", "-6")] {
         if let Some(salt) = hash.strip_prefix(prefix).and_then(|rest| rest.split('$').next()) {
             // openssl cannot produce a hash with a custom number of rounds.
@@ -212,6 +222,20 @@ mod tests {
     use super::*;
     use contract::test_support::ModuleHarness;
     use serde_json::json;
+
+    #[test]
+    fn bcrypt_hashes_are_created_and_verified() {
+        // The result of crypt(3).
+        let known = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW";
+        assert_eq!(bcrypt_hash::verify("U*U", known), Some(true));
+        assert_eq!(bcrypt_hash::verify("U*V", known), Some(false));
+        let mut harness = ModuleHarness::new();
+        harness.assert_converges(
+            &MODULE,
+            json!({"path": "/scratch/p", "name": "ann", "password": "x", "crypt_scheme": "bcrypt"}),
+        );
+        assert!(harness.read("p").unwrap().starts_with("ann:$2y$12$"));
+    }
 
     #[test]
     #[ignore = "needs openssl"]
