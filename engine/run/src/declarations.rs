@@ -143,6 +143,8 @@ pub(crate) struct Origin {
     pub(crate) triggers: Vec<String>,
     /// A hash of the task's arguments as they are written.
     pub(crate) text_hash: u64,
+    /// The task's conditions as they are written, if they may be shown.
+    pub(crate) when: Option<String>,
     /// The parts of the task that could not be evaluated, as they are written.
     pub(crate) text: BTreeMap<String, String>,
     /// The [`ChangedVariables::dependents`] that the task or its template names.

@@ -411,3 +411,11 @@ fn carriage_returns_are_shown_only_if_line_endings_differ() {
         assert_eq!(project.run(0, "diff").contains("\\u{d}"), is_shown, "{content:?}");
     }
 }
+
+#[test]
+fn the_diff_of_an_attribute_has_its_name() {
+    let project = repository(&[("site.yaml", &playbook(" [{group: {name: shop}, tags: []}]"))]);
+    edit(&project, "site.yaml", "tags: []", "environment: {TZ: UTC}");
+    let output = project.run(0, "diff");
+    assert!(output.contains("@@ environment\n") && !output.contains("No newline"), "{output}");
+}

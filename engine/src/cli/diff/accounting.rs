@@ -65,7 +65,7 @@ pub(super) fn account(
             let usage = if is_repaired { new.or(old) } else { new.max(old) };
             let is_used_here = matches!(usage, Some(FileUse::Used));
             let is_loaded = matches!(usage, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Role)
-                && !note.has_only_variables
+                && (!note.has_only_variables || !note.readers.is_empty())
                 && !note.is_named_by_variable;
             is_used |= is_used_here;
             if let Some(FileUse::Partial(found)) = usage {

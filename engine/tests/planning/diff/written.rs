@@ -81,3 +81,20 @@ fn a_result_that_other_hosts_read_can_be_renamed() {
     edit(&project, "a.j2", "renamed", "second");
     assert_eq!(changes(&project), ["db-1 ? file /a"]);
 }
+
+#[test]
+fn a_changed_condition_on_a_fact_is_shown() {
+    let project =
+        repository(&[("site.yaml", &playbook(" [{group: {name: shop}, when: ansible_fips}]"))]);
+    edit(&project, "site.yaml", "when:", "when: not");
+    assert!(project.run(0, "diff").contains("when ansible_fips -> not ansible_fips"));
+}
+
+#[test]
+fn a_private_variable_of_a_missing_role_is_no_misspelling() {
+    let site =
+        playbook(" [group: {name: '{{ domain }}'}]\n  roles: [acme.httpd]\n  vars: {domain: shop}");
+    let project = repository(&[("site.yaml", &site)]);
+    edit(&project, "site.yaml", "{{ domain", "{{ _domain");
+    project.run(0, "diff");
+}

@@ -206,6 +206,7 @@ fn add_inputs(ctx: &TaskContext<'_>, scope: &HostScope, declaration: &mut Declar
     (origin.text_hash, origin.variables) =
         reads::summary(ctx, source, &collector.changed_variables.dependents);
     origin.is_hidden = written::is_hidden(ctx, scope);
+    origin.when = (!origin.is_hidden).then(|| written::conditions(ctx));
     if declaration.category == Category::Failure {
         origin.text = written::task(ctx, scope);
     } else if !origin.is_hidden

@@ -59,7 +59,7 @@ impl Difference {
         if declaration.1.resource.kind() == Kind::Unit
             && change.fields.iter().any(|field| field.name == "state")
         {
-            change.fields.retain(|field| field.name == "state");
+            change.fields.retain(|field| field.name == "state" || field.name == "check_mode");
         } else if change.action == Action::Create {
             change.action = Action::Update;
             change.fields.clear();
@@ -239,6 +239,9 @@ impl DeclarationGroup {
             attribute_field(name, before, self.attribute(name))
         };
         let mut fields: Vec<PlannedField> = names.iter().map(describe).collect();
+        if first.action != Action::Run && first.category != Category::Opaque {
+            fields.iter_mut().filter(|field| field.name != "content").for_each(add_name_to_diff);
+        }
         let has_unknown_values = old.is_some_and(|old| self.has_hidden_change(old));
         if first.category == Category::Failure {
             fields = written_fields(old.map(|old| &old.first().origin.text), &first.origin.text);
@@ -369,6 +372,14 @@ impl DeclarationGroup {
 /// Adds to the changed `fields` what they do not show by themselves: which part of the resource
 /// they concern, and whether the resource is replaced.
 fn describe_succession(old: &Declaration, new: &Declaration, fields: &mut Vec<PlannedField>) {
+    if let (Some(before), Some(after)) = (&old.origin.when, &new.origin.when)
+        && before != after
+        && old.conditions != new.conditions
+        && new.category != Category::Failure
+    {
+        let value = |text: &str| Value::str(if text.is_empty() { "(always)" } else { text });
+        fields.push(planned_field("when", value(before), value(after)));
+    }
     let shows_part = fields.iter().any(|field| new.part_attributes.contains(&field.name));
     if let Some(part) = new.resource.part.as_ref().filter(|_| !shows_part) {
         fields.insert(0, planned_field(&part.noun, Value::Null, Value::str(&part.name)));
@@ -410,6 +421,13 @@ fn planned_change(
     PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
 }
 
+/// Names an attribute in the header of its diff, which would otherwise read like a file's content.
+fn add_name_to_diff(field: &mut PlannedField) {
+    if let Some(diff) = &mut field.diff {
+        *diff = diff.replacen("@@\n", &format!("@@ {}\n", field.name.escape_debug()), 1);
+    }
+}
+
 /// Describes a changed attribute. `before` is `None` if the whole resource is new.
 fn attribute_field(
     name: &str,
@@ -425,12 +443,19 @@ fn attribute_field(
             && old.items != new.items
             && old.display_value.len().max(new.display_value.len()) > MAX_INLINE_LIST_BYTES
     });
+    let has_lines = !is_withheld
+        && before
+            .flatten()
+            .into_iter()
+            .chain(after)
+            .any(|attribute| attribute.display_value.ends_with('\n'));
     let shown = |attribute: Option<&Attribute>| match attribute {
         Some(_) if is_withheld => NOT_SHOWN.into(),
         Some(list) if is_long_list => {
             list.items.iter().flat_map(|item| [item.trim_end(), "\n"]).collect::<String>().into()
         }
         Some(attribute) => Value::Str(attribute.display_value.clone()),
+        None if has_lines => format!("{NOT_DECLARED}\n").into(),
         None => NOT_DECLARED.into(),
     };
     let (mut before, mut after) = (before.map_or(Value::Null, shown), shown(after));

@@ -131,8 +131,9 @@ fn compare_inventories<'a>(
 ) -> (Hosts, Playbooks<'a>) {
     let (mut hosts, mut groups) = (Hosts::new(), Vec::new());
     // The variables that may have other values on those hosts, or `None` for any.
-    let mut variables =
-        old.hosts.keys().eq(new.hosts.keys()).then(|| vec!["group_names".to_owned()]);
+    let has_same_hosts = old.hosts.len() == new.hosts.len()
+        && old.hosts.keys().all(|host| new.hosts.contains_key(host));
+    let mut variables = has_same_hosts.then(|| vec!["group_names".to_owned()]);
     for group in old.groups.keys().chain(new.groups.keys()).collect::<IndexSet<_>>() {
         let members = [old, new].map(|inventory| inventory.hosts_of(group));
         if members[0] != members[1] {
@@ -148,7 +149,8 @@ fn compare_inventories<'a>(
         let is_same = has_same_variables && (old_rank == new_rank || group == "all");
         if !is_same || before != after {
             let inline = sides.into_iter().flatten().flat_map(|group| group.vars.keys().cloned());
-            let in_files = tracer.index.group_variables(group).filter(|_| is_same);
+            let is_leaf = sides.into_iter().flatten().all(|group| group.children.is_empty());
+            let in_files = tracer.index.group_variables(group).filter(|_| is_same || is_leaf);
             variables = variables.zip(in_files).map(|(mut names, in_files)| {
                 names.extend(inline.chain(in_files));
                 names
@@ -157,11 +159,13 @@ fn compare_inventories<'a>(
         hosts.extend(if is_same { &before ^ &after } else { &before | &after });
     }
     for host in new.hosts.keys() {
-        let is_same = are_same_variables(
-            [old, new].map(|inventory| inventory.hosts.get(host).map(|host| &*host.vars)),
-        );
-        variables = variables.filter(|_| is_same);
-        hosts.extend((!is_same).then(|| host.clone()));
+        let sides = [old, new].map(|inventory| inventory.hosts.get(host).map(|host| &*host.vars));
+        if !are_same_variables(sides) {
+            hosts.insert(host.clone());
+            if let Some(names) = &mut variables {
+                names.extend(sides.into_iter().flatten().flat_map(|vars| vars.keys().cloned()));
+            }
+        }
     }
     let mut playbooks = tracer.index.playbooks_using(groups.into_iter().map(Item::Named));
     if !hosts.is_empty() {

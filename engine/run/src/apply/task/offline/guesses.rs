@@ -129,6 +129,9 @@ fn report_misspellings(scope: &HostScope, reads: &[Read]) {
         let defined = names.get_or_insert_with(|| scope.names()).iter().map(String::as_str);
         // `password: "{{ vpassword }}"` gives a secret a visible name.
         let is_alias = |other: &str| matches!(scope.lookup(other), Some(Binding::Source(node)) if node.as_str().is_some_and(|text| text.contains(name)));
+        // A leading underscore marks the private copy of a variable.
+        let defined =
+            defined.filter(|other| other.trim_start_matches('_') != name.trim_start_matches('_'));
         if let Some(intended) =
             offline::intended_name(name, defined).filter(|other| !is_alias(other))
         {

@@ -94,7 +94,8 @@ pub(super) fn declare(
         RenderedArgument { name, ..super::content::file_content(ctx, file) }
             .add_to(&mut declaration);
         // The role may treat a file as a secret. A template gets its secrets from variables.
-        let is_template = file.extension().is_some_and(|extension| extension == "j2");
+        let is_template = file.extension().is_some_and(|extension| extension == "j2")
+            || file.iter().any(|name| name == "templates");
         if let Some(attribute) = declaration.attributes.last_mut() {
             attribute.is_withheld = hides_diff || !is_template || !offline::is_in_repository(file);
         }

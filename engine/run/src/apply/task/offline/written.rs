@@ -100,6 +100,18 @@ pub(super) fn template(ctx: &TaskContext<'_>, path: &Path) -> Option<Arc<str>> {
     (content.is_plain() && offline::is_in_repository(path)).then(|| content.text())
 }
 
+/// Returns the conditions of a task and of the blocks and imports around it, on one line.
+pub(super) fn conditions(ctx: &TaskContext<'_>) -> String {
+    let text = |node: &Node| {
+        if node.place().source.is_secret() {
+            return REDACTED.to_owned();
+        }
+        let text = without_likely_secrets("", &without_ciphertexts(node)).to_string();
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    ctx.inherited.when.iter().map(text).collect::<Vec<_>>().join("; ")
+}
+
 /// Returns a task's arguments, loop, conditions and template, by name.
 pub(super) fn task(ctx: &TaskContext<'_>, scope: &HostScope) -> BTreeMap<String, String> {
     if is_hidden(ctx, scope) {
@@ -116,9 +128,7 @@ pub(super) fn task(ctx: &TaskContext<'_>, scope: &HostScope) -> BTreeMap<String,
         .chain(ctx.task.looped.iter().map(|task_loop| ("loop", &task_loop.items)));
     let mut text: BTreeMap<_, _> =
         parts.map(|(name, node)| (name.to_owned(), text_of(name, node))).collect();
-    let conditions: Vec<String> =
-        ctx.inherited.when.iter().map(|node| text_of("when", node)).collect();
-    text.extend((!conditions.is_empty()).then(|| ("when".to_owned(), conditions.join("; "))));
+    text.extend((!ctx.inherited.when.is_empty()).then(|| ("when".to_owned(), conditions(ctx))));
     if module == "template"
         && let Some(source) = reads::source_file(ctx, scope).and_then(|path| template(ctx, &path))
     {
