@@ -898,7 +898,7 @@
 - module: "community.general.nmcli"
   keys: ["*.Connection", "*.Exists", "*.stdout*"]
   only: ansible
-  reason: Progress messages.
+  reason: These keys hold progress messages; engine reports its actions as changes.
 - module: "community.general.nmcli"
   case: 1
   keys: ["*.failed"]

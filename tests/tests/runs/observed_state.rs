@@ -28,7 +28,7 @@ impl Site {
         format!("{}{}", output.out, output.err)
     }
 
-    /// Returns the planned changes, one per line.
+    /// Returns the planned changes, one per line, each with its first field.
     fn changes(&self, tasks: &Value) -> String {
         let output = self.run(tasks, "plan -i hosts.yaml --format json", 0);
         // Warnings follow the document.
@@ -38,7 +38,8 @@ impl Site {
         let changes =
             tasks.filter_map(|task| task["hosts"]["node-0"]["changes"].as_array()).flatten();
         let line = |change: &Value| {
-            format!("{} {} {}\n", change["action"], change["name"], change["fields"])
+            let (before, after) = (&change["fields"][0]["before"], &change["fields"][0]["after"]);
+            format!("{} {}: {before} -> {after}\n", change["action"], change["name"])
         };
         changes.map(line).collect()
     }
