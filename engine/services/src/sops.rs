@@ -6,6 +6,8 @@
 
 mod age;
 mod data_key;
+#[doc(hidden)]
+pub mod unstable;
 
 use crate::{Environment, Failure, Result};
 use aes_gcm::aead::{Aead, KeyInit, Payload, consts::U32};
@@ -40,6 +42,14 @@ pub fn decrypt_document(file: &Value, environment: &Environment) -> Result<Value
 /// # Errors
 /// As [`decrypt_document`].
 pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Result<Vec<Value>> {
+    decrypt_with_key(documents, environment).map(|(decrypted, _)| decrypted)
+}
+
+/// Like [`decrypt_documents`], but also returns the data key.
+fn decrypt_with_key(
+    documents: &[Value],
+    environment: &Environment,
+) -> Result<(Vec<Value>, Vec<u8>)> {
     let sops_metadata = documents
         .first()
         .and_then(metadata)
@@ -63,7 +73,7 @@ pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Resu
     let expected_mac =
         decrypt_value(&text("mac"), &key, &text("lastmodified")).map(|value| value.to_string());
     match expected_mac {
-        Ok(expected_mac) if expected_mac == actual_mac => Ok(decrypted),
+        Ok(expected_mac) if expected_mac == actual_mac => Ok((decrypted, key)),
         _ => Err(Box::new(
             Failure::new("it was changed without SOPS: its MAC does not match")
                 .hint("review the change; if it is legitimate, `sops --ignore-mac` opens it to be saved again"),

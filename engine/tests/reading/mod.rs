@@ -15,6 +15,7 @@ mod parsers;
 mod registered_secrets;
 mod registries;
 mod settings;
+mod sops;
 mod trust;
 mod variable_files;
 mod vault;

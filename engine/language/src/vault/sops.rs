@@ -1,5 +1,6 @@
 //! Decrypts SOPS-encrypted files, with the built-in decryption or an installed `sops`.
 
+mod layout;
 pub(crate) mod options;
 mod program;
 pub(super) mod vars_plugin;
@@ -14,7 +15,8 @@ use protocol::value::Value;
 use serde::Serialize;
 use serde_json::ser::{PrettyFormatter, Serializer};
 use services::Failure;
-use services::sops::{decrypt_documents, metadata};
+use services::sops::metadata;
+use services::sops::unstable::DecryptedFile;
 use std::path::Path;
 
 /// A SOPS input or output format.
@@ -92,7 +94,7 @@ pub(super) fn decrypt_variables(source: &Source) -> Result<Option<Source>> {
     let is_json = source.text().trim_start().starts_with('{');
     let format = if is_json { Format::Json } else { Format::Yaml };
     let built_in = || {
-        let documents = decrypt_built_in(source, format, &options)?;
+        let documents = decrypt_built_in(source, format, &options)?.documents;
         // JSON is valid YAML.
         let text = |document: &Value| {
             let data = if is_json { document.clone() } else { yaml::apply_merge_keys(document) };
@@ -134,10 +136,14 @@ pub(crate) fn decrypt_file(
     let input = selection.input.unwrap_or_else(|| Format::of_file(path));
     let output = selection.output.unwrap_or(input);
     let extract = selection.extract.as_deref();
-    let built_in =
-        || format_documents(&decrypt_built_in(&source, input, options)?, output, extract);
+    let built_in = || {
+        let file = decrypt_built_in(&source, input, options)?;
+        let keeps_layout = (input, output, extract) == (Format::Yaml, Format::Yaml, None);
+        let text = if keeps_layout { layout::decrypt_in_place(&source, &file) } else { None };
+        text.map_or_else(|| format_documents(&file.documents, output, extract), Ok)
+    };
     let run_sops = || program::decrypt(source.text(), (input, output), extract, options);
-    // The text may be copied to a host, and only `sops` restores the comments and layout of YAML.
+    // The text may be copied to a host, and the layout of YAML depends on the settings of `sops`.
     first_success(built_in, run_sops, output == Format::Yaml, options).map_err(add_path)
 }
 
@@ -162,12 +168,12 @@ fn first_success(
     })
 }
 
-/// Returns the decrypted documents of a file.
+/// Decrypts a file and verifies its MAC.
 fn decrypt_built_in(
     source: &Source,
     format: Format,
     options: &Options,
-) -> services::Result<Vec<Value>> {
+) -> services::Result<DecryptedFile> {
     let documents = match format {
         Format::Yaml => yaml::documents(source).map_err(Failure::new)?,
         Format::Json | Format::Binary => vec![
@@ -176,10 +182,7 @@ fn decrypt_built_in(
         ],
         Format::Dotenv | Format::Ini => return Err(format.unsupported_error()),
     };
-    Ok(decrypt_documents(&documents, &options.environment)?
-        .iter()
-        .map(Value::reveal_deep)
-        .collect())
+    DecryptedFile::new(&documents, &options.environment)
 }
 
 /// Formats decrypted documents, or the part of the first at the path `extract`, as SOPS prints
