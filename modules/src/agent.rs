@@ -12,6 +12,7 @@ mod contents;
 mod core_modules;
 mod handover;
 pub(crate) mod inject_drift;
+mod inspection;
 pub mod log;
 mod output;
 mod panics;

@@ -93,6 +93,18 @@ impl fmt::Display for Range {
     }
 }
 
+/// Returns true if a range allows any release of a major version.
+pub fn allows_major(range: &Range, major: u64) -> bool {
+    // The oldest such release is the major's first, a bound, or the release after a bound.
+    let bounds = range.parts.iter().map(|(_, bound)| bound).filter(|bound| bound.major == major);
+    bounds
+        .flat_map(|bound| {
+            [bound.clone(), Version::new(major, bound.minor, bound.patch.saturating_add(1))]
+        })
+        .chain([Version::new(major, 0, 0)])
+        .any(|version| range.allows(&version, true))
+}
+
 /// Parses a version. Missing components are zero: `1.2` is `1.2.0`.
 pub fn parse(text: &str) -> Option<Version> {
     let text = text.strip_prefix('v').unwrap_or(text);

@@ -24,6 +24,7 @@ const ARGUMENTS: &str = "arguments";
 const BECOME_USER: &str = "become_user";
 const CONTENT: &str = "content";
 const ENVIRONMENT: &str = "environment";
+const ORIGINAL: &str = "original";
 
 /// What an attempt of a task asks for. In a plan, its values may be unknown.
 #[derive(Debug, Clone)]
@@ -34,6 +35,7 @@ pub struct Call {
     become_user: Option<Value>,
     environment: Option<Value>,
     content: Option<Value>,
+    original: Option<Value>,
     /// The known text of the arguments that are only partly unknown.
     texts: Vec<(String, Text)>,
     /// The same for content, of which only an [`Outline`] is stored.
@@ -62,6 +64,7 @@ impl Call {
             become_user: None,
             environment: None,
             content: None,
+            original: None,
             texts: Vec::new(),
             partial_contents: Vec::new(),
             is_content_private: false,
@@ -75,12 +78,24 @@ impl Call {
         self.become_user = Some(user);
     }
 
+    /// Records that the original runs in place of the built-in module. Only the original knows which
+    /// of its arguments are secret.
+    pub fn mark_original(&mut self) {
+        (self.original, self.is_secret) = (Some(true.into()), true);
+    }
+
+    /// Returns true if the original runs in place of the built-in module.
+    pub fn is_original(&self) -> bool {
+        self.original.is_some()
+    }
+
     /// Returns a call with only the module, the machine and the user of this one.
     pub fn target(&self) -> Call {
         let mut target = Call::new(&self.module.to_string(), self.delegate.clone(), Value::Null);
         if let Some(user) = self.become_user.clone() {
             target.set_become_user(user);
         }
+        target.original.clone_from(&self.original);
         target
     }
 
@@ -154,6 +169,7 @@ impl Call {
             (BECOME_USER, self.become_user.as_ref()),
             (ENVIRONMENT, self.environment.as_ref()),
             (CONTENT, self.content.as_ref()),
+            (ORIGINAL, self.original.as_ref()),
         ];
         parts.into_iter().filter_map(|(name, value)| Some((name, value?)))
     }
@@ -231,6 +247,7 @@ impl Call {
             is_handler: caller.is_handler,
             grant,
             is_binding,
+            is_original: self.is_original(),
             fingerprint: exact,
             portable,
             is_secret: self.is_secret,
@@ -337,6 +354,9 @@ pub struct ReviewedCall {
     /// do not show all that matters.
     #[serde(default, rename = "binding", skip_serializing_if = "Not::not")]
     is_binding: bool,
+    /// True if the original runs in place of the built-in module.
+    #[serde(default, rename = "original", skip_serializing_if = "Not::not")]
+    is_original: bool,
     /// The fingerprint of the call without its gaps.
     fingerprint: String,
     /// The same without the path of the repository's clone, if the call contains that path.

@@ -165,6 +165,18 @@ impl Comparison {
             vintage: Vintage::of(!is_legacy, saved_calls.is_some()),
         };
         let mut deviations = compare_host(saved, new, host, rules);
+        for path in saved_calls.iter().flat_map(|calls| calls.switched_tasks(new_calls, host)) {
+            let task =
+                new.plays.iter().flat_map(|play| &play.tasks).find(|task| &*task.path == path);
+            deviations.push(Deviation {
+                host: host.to_string(),
+                task: task
+                    .map_or_else(|| path.to_owned(), |it| format!("{} ({})", it.name, it.place)),
+                what: "the module".into(),
+                expected: "built in".into(),
+                found: "its original".into(),
+            });
+        }
         // A differing change is the more helpful message.
         if let Some(saved_calls) = saved_calls.filter(|_| deviations.is_empty()) {
             let changed = saved_calls.changed_tasks(new_calls, host);

@@ -129,9 +129,8 @@ static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
     Mutex::new(BTreeMap::new());
 
 /// Returns the task with its module name resolved: to a user's module or action plugin that
-/// overrides a built-in one (never for `ansible.builtin.NAME`), to the installed Python
-/// implementation of a built-in module that lacks one of the task's arguments, or to where a
-/// collection redirects it.
+/// overrides a built-in one (never for `ansible.builtin.NAME`), or to where a collection
+/// redirects it.
 pub fn resolve_task(task: &Arc<Task>) -> Arc<Task> {
     resolve_task_among(task, &global_collections())
 }
@@ -147,7 +146,6 @@ pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task>
     };
     let resolved = override_name(module, collections)
         .or_else(|| short_names::module_name(module, &task.path, collections))
-        .or_else(|| originals::fallback_name(task))
         .or_else(find_redirect);
     let Some(module) = resolved else {
         return task.clone();

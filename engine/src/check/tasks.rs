@@ -13,7 +13,8 @@ use language::yaml::Node;
 use playbook::{Item, Task, is_builtin_module, library, short_name, unknown_module_error};
 use protocol::arguments::FromValue;
 use run::graph::check::{
-    has_template, may_have_defaults, omittable_unknown_argument_error, static_errors,
+    has_template, implementation_warnings, may_have_defaults, omittable_unknown_argument_error,
+    static_errors,
 };
 use std::path::Path;
 use std::sync::Arc;
@@ -94,6 +95,7 @@ impl Checker<'_> {
             omittable_unknown_argument_error(task)
                 .into_iter()
                 .chain(ignored_argument_warning(task))
+                .chain(implementation_warnings(task))
                 .for_each(|problem| self.warning(problem));
         } else {
             // An unknown module may set any variable.

@@ -1,15 +1,18 @@
 //! `engine modules`: lists modules and prints their reference pages, generated from their
 //! declarations.
 
+mod implementation;
 mod markdown;
 
 use super::exit::CommandResult;
 use ::contract::module::Module;
 use ::modules::registry::{MODULES, find};
+use implementation::Implementation;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use playbook::controller_actions::{Action, standalone_actions};
 use playbook::{action_arguments, controller_actions};
 use protocol::arguments::Argument;
+use protocol::unstable::Support;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use terminal::output::print;
@@ -108,6 +111,9 @@ fn to_pretty_json(json: &serde_json::Value) -> String {
 
 impl Modules {
     pub(super) fn run(&self) -> CommandResult {
+        // This applies the project's choice of modules, and its search paths.
+        super::setup::config::Config::read();
+        super::setup::config::warn_about_module_settings();
         let format = if self.json { Format::Json } else { self.format };
         let selected = match &self.name {
             Some(name) => {
@@ -164,7 +170,13 @@ fn write_pages(directory: &Path, selected: &[BuiltinModule], format: Format) -> 
 fn format_list(all: &[BuiltinModule]) -> String {
     let width = all.iter().map(|builtin| builtin.name().len()).max().unwrap_or(0);
     all.iter().fold(String::new(), |mut out, builtin| {
-        let _ = writeln!(out, "{:width$}  {}", builtin.name(), first_sentence(builtin.doc()));
+        let mark = match builtin {
+            BuiltinModule::Module(module) if Implementation::of(module).is_original => {
+                "(original) "
+            }
+            _ => "",
+        };
+        let _ = writeln!(out, "{:width$}  {mark}{}", builtin.name(), first_sentence(builtin.doc()));
         out
     })
 }
@@ -220,6 +232,10 @@ fn module_reference(module: &Module) -> String {
             let _ = writeln!(out, "  {line}");
         }
     }
+    out.push_str("\nImplementation:\n");
+    for note in Implementation::of(module).notes {
+        let _ = writeln!(out, "  {note}");
+    }
     out
 }
 
@@ -236,6 +252,9 @@ fn write_arguments(arguments: &[Argument], indent: usize, out: &mut String) {
         }
         if !argument.choices.is_empty() {
             notes.push(format!("one of {}", argument.choices.join(", ")));
+        }
+        if Support::of(argument) != Support::Implemented {
+            notes.push(Support::of(argument).name().into());
         }
         if !argument.aliases.is_empty() {
             notes.push(format!("also {}", argument.aliases.join(", ")));
@@ -273,6 +292,7 @@ fn format_default(source: &str, choices: &[&str]) -> String {
         "vec![]" => "[]".into(),
         word if kind.is_empty() => word.to_string(),
         // A variant's name matches its choice, a prefix of the choice or, for versions, a suffix.
+        // The choice may also abbreviate the name.
         word => {
             let name = normalize(word);
             let exact_match = choices.iter().find(|c| normalize(c) == name);
@@ -283,6 +303,7 @@ fn format_default(source: &str, choices: &[&str]) -> String {
             };
             exact_match
                 .or_else(partial_match)
+                .or_else(|| choices.iter().find(|c| name.starts_with(&normalize(c))))
                 .map_or_else(|| word.to_lowercase(), ToString::to_string)
         }
     }
@@ -295,6 +316,7 @@ fn arguments_json(arguments: &[Argument]) -> Vec<serde_json::Value> {
         let mut entry = serde_json::json!({
             "name": a.name, "aliases": a.aliases, "type": a.kind.to_string(), "required": a.required,
             "default": a.default.map(|default_source| format_default(default_source, a.choices)), "choices": a.choices, "description": a.doc,
+            "support": Support::of(a).name(),
         });
         if !a.kind.options().is_empty() {
             entry["options"] = arguments_json(a.kind.options()).into();
@@ -311,6 +333,7 @@ fn module_json(module: &Module) -> serde_json::Value {
     serde_json::json!({
         "name": module.name, "collection": module.collection, "aliases": module.aliases,
         "description": module.doc.trim(), "arguments": arguments, "examples": examples,
+        "implementation": Implementation::of(module),
     })
 }
 
@@ -338,6 +361,16 @@ mod tests {
             assert_eq!(format_default(written, choices), expected, "{written}");
         }
         for module in MODULES {
+            for argument in (module.arguments)() {
+                let Some(source) = argument.default else { continue };
+                let shown = format_default(source, argument.choices);
+                let is_value = source.contains('"')
+                    || ["", "[]", "{}", "true", "false"].contains(&&*shown)
+                    || shown.parse::<f64>().is_ok()
+                    || argument.choices.contains(&&*shown)
+                    || argument.choices.is_empty() && shown.chars().all(char::is_lowercase);
+                assert!(is_value, "`{}` of `{}` shows {shown}", argument.name, module.name);
+            }
             let page = BuiltinModule::Module(module).page(Format::Markdown);
             assert!(!page.contains("::") || module.doc.contains("::"), "{page}");
         }

@@ -15,6 +15,7 @@ mod linear_order;
 mod local;
 mod lock;
 mod logging;
+mod originals;
 mod orphans;
 mod ownership;
 mod pipelining;

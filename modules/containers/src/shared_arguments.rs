@@ -36,9 +36,9 @@ macro_rules! arguments {
                 /// If true, use TLS and verify the Docker Engine's certificate.
                 validate_certs ["tls_verify"]: Option<bool>,
                 /// Accepted but ignored: `ssh://` always uses the host's `ssh` client.
-                use_ssh_client: bool = false,
-                /// Accepted but ignored.
-                debug: bool = false,
+                use_ssh_client: bool = false => NoEffect,
+                /// Ignored. It only makes the original log more.
+                debug: bool = false => NoEffect,
             }
         }
         impl $name {
@@ -98,7 +98,7 @@ macro_rules! arguments {
                 /// Accepted only without credentials; put those in the `proxy` URL.
                 proxy_headers: Option<$crate::contract::protocol::value::Map>,
                 /// Accepted but ignored: the kubeconfig is never written.
-                persist_config: Option<bool>,
+                persist_config: Option<bool> => Ignored,
                 /// The user to impersonate. Defaults to the kubeconfig's `as`.
                 impersonate_user: Option<String>,
                 /// The groups to impersonate.

@@ -61,23 +61,24 @@ arguments! {
         /// A file with the client certificate and its private key.
         ssl_certfile ["tlsCertificateKeyFile"]: Option<String>,
         /// Must be empty: encrypted private keys are not supported.
-        ssl_pem_passphrase ["tlsCertificateKeyFilePassword"]: Option<String>,
+        ssl_pem_passphrase ["tlsCertificateKeyFilePassword"]: Option<String> => Rejected,
         /// Must be empty: the MongoDB shell expects the key in `ssl_certfile`.
         ssl_keyfile: Option<String>,
         /// Must be empty: certificate revocation lists are not supported.
-        ssl_crlfile: Option<String>,
+        ssl_crlfile: Option<String> => Rejected,
         /// A marker file that is written after the first user is created without a login. If it
         /// exists and `login_user` is not set, the task does nothing.
         create_for_localhost_exception: Option<PathBuf>,
         /// Accepted but ignored: the connection URI carries what MongoDB Atlas needs.
-        atlas_auth: bool = false,
+        atlas_auth: bool = false => Ignored,
         /// Accepted but ignored: the shell and the server check each other's versions.
-        strict_compatibility: bool = true,
+        strict_compatibility: bool = true => NoEffect,
     }
 }
 
 module! {
     name: "mongodb_user", collection: "community.mongodb", aliases: [], effects: World,
+    traits: [client_programs = &["mongosh", "mongo"]],
     resources: |task| task.resources(Kind::MongodbUser, "{database}.{name}"),
     doc: "Manages MongoDB users through the `mongosh` or `mongo` shell on the task's host. \
           Passwords reach the shell in a file that only the current user can read. Tested against \

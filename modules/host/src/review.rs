@@ -203,6 +203,18 @@ impl Host {
         }
     }
 
+    /// Fails if one of these changes would destroy a protected resource of this host.
+    #[doc(hidden)]
+    pub fn check_protection(
+        &self,
+        protection: &Protection,
+        changes: &[Change],
+    ) -> Result<(), ModuleError> {
+        let failure =
+            changes.iter().find_map(|change| protection::protection_failure(protection, change));
+        failure.map_or(Ok(()), |failure| Err(failure.into()))
+    }
+
     /// Checks changes that are about to be made.
     ///
     /// # Errors

@@ -92,6 +92,16 @@ pub struct ModuleTraits {
     /// It sets variables of the user's choice, which later plays see.
     #[doc(hidden)]
     pub sets_variables: bool,
+    /// Its original is an action plugin, which cannot run in its place.
+    #[doc(hidden)]
+    pub original_is_action: bool,
+    /// The arguments for which its original needs an action plugin, each with the only value for
+    /// which it does, if any. Without them, the original runs despite `runs_partly_on_controller`.
+    #[doc(hidden)]
+    pub action_arguments: &'static [(&'static str, Option<&'static str>)],
+    /// It needs one of these programs, whereas its original uses a Python library.
+    #[doc(hidden)]
+    pub client_programs: &'static [&'static str],
     /// The top-level variables that it sets as facts.
     pub fact_variables: &'static [&'static str],
     /// The arguments that hold the content of a whole file, which may be secret.
@@ -156,6 +166,9 @@ impl ModuleTraits {
         writes_unnamed_files: false,
         defines_systemd_unit: false,
         sets_variables: false,
+        original_is_action: false,
+        action_arguments: &[],
+        client_programs: &[],
         fact_variables: &[],
         file_content_arguments: &[],
         replacing_arguments: &[],

@@ -6,6 +6,7 @@ mod declare;
 mod options;
 mod path_expansion;
 mod suggestion;
+pub(crate) mod support;
 
 use crate::value::{Map, Value};
 pub use conversion::{NullableString, home_of};
@@ -36,19 +37,20 @@ pub struct Argument {
 }
 
 /// The type of an argument as shown to users: `string`, `boolean`, `list of string`, …
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Eq)]
 pub struct ArgumentType {
     name: &'static str,
     /// The list nesting depth.
     list_depth: u8,
     /// The suboptions of its dictionaries; empty if any key is allowed.
     options: &'static [Argument],
+    support: support::Support,
 }
 
 impl ArgumentType {
     /// Returns the type of a single value with this name, such as `string`.
     pub const fn of(name: &'static str) -> ArgumentType {
-        ArgumentType { name, list_depth: 0, options: &[] }
+        ArgumentType { name, list_depth: 0, options: &[], support: support::Support::Implemented }
     }
     /// Returns the type "list of" this type.
     pub const fn into_list(self) -> ArgumentType {
@@ -62,6 +64,13 @@ impl ArgumentType {
     /// key is allowed.
     pub const fn options(self) -> &'static [Argument] {
         self.options
+    }
+}
+
+impl PartialEq for ArgumentType {
+    /// Disregards the support: a password is a string even if its module ignores it.
+    fn eq(&self, other: &ArgumentType) -> bool {
+        (self.name, self.list_depth, self.options) == (other.name, other.list_depth, other.options)
     }
 }
 

@@ -3,6 +3,7 @@
 pub mod name_service {
     pub use crate::name_service::*;
 }
+pub use crate::arguments::support::Support;
 
 pub mod private_keys {
     pub use crate::value::private_keys::*;

@@ -16,7 +16,7 @@ use crate::messages::{
 };
 pub use encoded::Encoded;
 pub use handlers::{HandlerQuery, Notification, Notifier};
-pub use request::{LedgerQuery, Mode, Operation, Permission, Request, Secrets};
+pub use request::{Inspection, LedgerQuery, Mode, Operation, Permission, Request, Secrets};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

@@ -48,7 +48,7 @@ pub(super) fn can_handle(request: &Request) -> bool {
         Operation::RunModule => find(&request.module).is_some() && !has_url,
         Operation::QueryLedger(query) => !query.needs_full_agent,
         Operation::JournalOnly => true,
-        Operation::InjectDrift(_) | Operation::PruneTask(_) => false,
+        Operation::InjectDrift(_) | Operation::Inspect(_) | Operation::PruneTask(_) => false,
     }
 }
 

@@ -167,7 +167,13 @@ pub(super) fn process_messages(
                 );
                 let started = Instant::now();
                 super::log::set_muted(request.has_secrets);
-                let completion = handle_request(find, &mut host, *request, timeout, &mut records);
+                let completion = match &request.operation {
+                    protocol::wire::Operation::Inspect(inspection) => {
+                        super::inspection::answer(find, &mut host, &request, inspection, timeout)
+                            .into()
+                    }
+                    _ => handle_request(find, &mut host, *request, timeout, &mut records),
+                };
                 let response = &completion.response;
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");

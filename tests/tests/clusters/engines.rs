@@ -288,6 +288,24 @@ fn databases_admit_the_declared_users() {
     );
     assert!(query_as("reader", "first", "DELETE FROM sales.things").contains("permission denied"));
 
+    // Default privileges are set exactly, and an encoding has several names.
+    fixture.converge(&tasks("first", "SELECT,INSERT").replace("UTF8", "unicode"));
+    fixture.converge(&tasks("first", "SELECT"));
+    assert_eq!(
+        query_as("owner", "first", "SELECT defaclacl FROM pg_default_acl"),
+        "{reader=r/owner}"
+    );
+    let no_execute = "- postgresql_privs: {login_db: shop, type: default_privs, schema: not-specified, objs: FUNCTIONS, privs: EXECUTE, roles: PUBLIC, state: absent}\n  become: true\n  become_user: postgres\n";
+    fixture.converge(no_execute);
+    assert_eq!(
+        query_as(
+            "owner",
+            "first",
+            "SELECT defaclacl FROM pg_default_acl WHERE defaclobjtype = 'f'"
+        ),
+        "{postgres=X/postgres}"
+    );
+
     // Change the password, and grant more privileges on existing tables.
     let plan = fixture.converge(&tasks("second", "SELECT"));
     assert!(!plan.out.contains("second") && plan.out.contains("(sensitive)"), "{}", plan.out);

@@ -25,6 +25,11 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
     fixture.engine(&["apply", "--yes"], own).expect_exit(0);
     assert_eq!(fixture.sh("mariadb -h127.0.0.1 -uadmin -pnew -Ne 'select 3'"), "3");
 
+    // Column names keep their case.
+    fixture.sh("mariadb -e 'create database shop; create table shop.orders (dueDate date)'");
+    fixture.converge(&task("priv: 'shop.orders:SELECT(dueDate)'").replace("root", "clerk"));
+    assert_eq!(fixture.sh("mariadb -Ne 'select Column_name from mysql.columns_priv'"), "dueDate");
+
     // At least one account that can manage the others must remain.
     fixture.sh("mariadb -e \"drop user admin; drop user if exists mysql@localhost\"");
     for last in ["state: absent", "locked: true", "priv: 'shop.*:SELECT'"] {
@@ -154,4 +159,27 @@ fn postgresql_restores_are_atomic() {
     let task = restore("").replace("name: shop", "name: start").replace("shop.sql", "whole.sql");
     fixture.engine(&["apply", "--yes"], &task).expect_exit(0);
     assert_eq!(psql("select count(*) from customers"), "1");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_original_runs_if_the_client_is_missing() {
+    let fixture = HostFixture::new(&[]);
+    let task = "- postgresql_db: {name: shop}\n";
+    let modules =
+        fixture.path().join("collections/ansible_collections/community/postgresql/plugins/modules");
+    std::fs::create_dir_all(&modules).unwrap();
+    let original = "#!/bin/sh\ntouch /srv/called\necho '{\"changed\": true}'\n";
+    std::fs::write(modules.join("postgresql_db.sh"), original).unwrap();
+    std::fs::create_dir(fixture.path().join("group_vars")).unwrap();
+    std::fs::write(fixture.path().join("group_vars/all.yaml"), "engine_protect: [database shop]")
+        .unwrap();
+    fixture
+        .engine(&["apply", "--yes"], "- postgresql_db: {db: shop, state: absent}\n")
+        .expect_exit(6);
+    fixture.sh("test ! -e /srv/called");
+    fixture.engine(&["apply", "--yes"], task).expect_exit(0);
+    fixture.sh("rm /srv/called && ln -s /bin/false /usr/local/bin/psql");
+    fixture.engine(&["apply", "--yes"], task);
+    fixture.sh("test ! -e /srv/called");
 }

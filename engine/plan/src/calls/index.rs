@@ -33,6 +33,17 @@ impl CallIndex {
         self.0.values().flat_map(HashMap::keys).map(String::as_str)
     }
 
+    /// Returns the paths of the tasks that run the original of a built-in module only in a new plan.
+    pub(crate) fn switched_tasks<'n>(&self, new: &'n CallIndex, host: &str) -> Vec<&'n str> {
+        let has_original = |calls: &[Arc<ReviewedCall>]| calls.iter().any(|call| call.is_original);
+        let tasks = new.0.get(host).into_iter().flatten();
+        let tasks = tasks
+            .filter(|(path, calls)| has_original(calls) && !has_original(self.of_task(host, path)));
+        let mut paths: Vec<&str> = tasks.map(|(path, _)| &**path).collect();
+        paths.sort_unstable();
+        paths
+    }
+
     /// Returns the paths of the tasks that a new plan calls with other known values than this one.
     /// Calls that differ in what is unknown are compared when they run.
     pub(crate) fn changed_tasks<'n>(&self, new: &'n CallIndex, host: &str) -> Vec<&'n str> {
@@ -64,6 +75,8 @@ pub struct TaskCalls {
     shapes: HashMap<Shape, HashMap<String, Vec<Arc<ReviewedCall>>>>,
     highest_grant: Option<Grant>,
     is_binding: bool,
+    has_original: bool,
+    has_built_in: bool,
     /// The calls with [`Grant::Target`], which the other fields leave out.
     targets: Option<Box<TaskCalls>>,
 }
@@ -72,6 +85,8 @@ impl TaskCalls {
     pub(crate) fn new<'c>(calls: impl Iterator<Item = &'c Arc<ReviewedCall>>) -> TaskCalls {
         let mut task = TaskCalls::default();
         for call in calls {
+            task.has_original |= call.is_original;
+            task.has_built_in |= !call.is_original;
             if call.grant == Grant::Target {
                 task.targets.get_or_insert_default().insert(call);
             } else {
@@ -94,6 +109,12 @@ impl TaskCalls {
     pub fn has_other_target(&self, call: &Call, fingerprinter: &Fingerprinter) -> bool {
         let targets = self.targets.as_ref();
         targets.is_some_and(|targets| targets.grant(&call.target(), fingerprinter).is_none())
+    }
+
+    /// Returns whether the task was planned with the original of its built-in module. Returns `None`
+    /// if it has no calls, or if that differs between its items.
+    pub fn runs_original(&self) -> Option<bool> {
+        (self.has_original != self.has_built_in).then_some(self.has_original)
     }
 
     /// Returns the most that any of the calls is granted, or `None` if there are none.

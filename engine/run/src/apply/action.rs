@@ -6,6 +6,7 @@ pub(crate) mod assert;
 pub(crate) mod debug_and_fail;
 pub(crate) mod fetch;
 pub(crate) mod meta;
+mod original;
 pub(crate) mod pause;
 pub(crate) mod python;
 pub(crate) mod raw;
@@ -16,7 +17,7 @@ mod variables;
 
 pub(crate) use variables::{add_host, facts, include_vars, set_stats};
 
-use crate::apply::context::TaskContext;
+use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::arguments::{content, render_arguments, render_module_name};
 use crate::apply::module::request::throttle_semaphore;
 use crate::apply::module::rules::refuse_without_plan;
@@ -64,10 +65,15 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
     // A result can be unknown only in a plan, or if `--target` skips some tasks.
     let may_be_unknown = !ctx.run.mode.is_apply() || !ctx.run.options.targets.is_empty();
-    let may_change_host = subject::module_may_change_host(name);
+    let original::Selection { original, warnings } =
+        original::select(ctx, scope, &module_name, &args).await?;
+    let may_change_host = subject::module_may_change_host(name) || original.is_some();
     let args_to_show = (may_be_unknown && may_change_host).then(|| args.clone());
     if may_change_host {
         ctx.begin_call(scope, name, &args);
+        if original.is_some() {
+            calls::update(plan::calls::Call::mark_original);
+        }
         content::mark_unknown_in_call(name);
     }
     let snapshot_key = ctx
@@ -77,7 +83,11 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
         .as_ref()
         .and_then(|_| recording::snapshot_key(ctx, scope, name, &args));
     let asks_for_version = snapshot_key.is_some() && crate::declarations::asks_for_version(&args);
-    let mut result = if ctx.run.rules.reviewed_plan.get().is_some() {
+    let mut result = if let Some((module, original)) = &original {
+        let subject = subject::of(ctx, scope, &args);
+        let run = Box::pin(original::run(ctx, scope, module, original, args));
+        ctx.run_reviewed(scope, subject, redactor.clone(), run).await
+    } else if ctx.run.rules.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
             scope,
@@ -89,6 +99,7 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     } else {
         dispatch(ctx, scope, &module_name, args).await
     };
+    original::report(ctx, warnings);
     if let Some(args) = args_to_show {
         result = result.map(|result| placeholder::add_if_unknown(ctx, scope, name, &args, result));
     }
@@ -167,14 +178,7 @@ pub(crate) async fn dispatch(
             external::find(ctx, scope, module_name),
         ) {
             (Some(plugin), _) => Box::pin(python::run(ctx, scope, plugin, args)).await,
-            (None, Some(path)) => {
-                // Ansible's original Python module declares no resources, but it still manages
-                // those that the built-in module has recorded for this task.
-                if library::originals::without_prefix(module_name) != module_name {
-                    ctx.record_unevaluated();
-                }
-                Box::pin(external::run(ctx, scope, name, &path, args)).await
-            }
+            (None, Some(path)) => Box::pin(external::run(ctx, scope, name, &path, args)).await,
             (None, None) => run_module(ctx, scope, name, args).await,
         },
     }

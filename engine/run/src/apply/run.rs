@@ -14,6 +14,7 @@ pub(crate) mod limits;
 pub(crate) mod mode;
 pub(crate) mod notifiers;
 pub(crate) mod options;
+pub(crate) mod originals;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod pruning;
@@ -97,6 +98,7 @@ pub struct Run {
     pub(crate) upcoming_plays: Mutex<VecDeque<UpcomingPlay>>,
     /// The reviewed plan and the rules that restrict what the run may change.
     pub(crate) rules: RunRules,
+    pub(crate) originals: originals::OriginalsState,
     /// Connections over which the run has changed login access.
     pub(crate) access_changes: AccessChanges,
     /// What `--target` and `--start-at-task` have matched.
@@ -201,6 +203,7 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         package_tasks: PackageTasks::default(),
         records: RunRecords::start(),
         rules: RunRules::default(),
+        originals: originals::OriginalsState::default(),
         access_changes: AccessChanges::default(),
         inventory: InventoryState::new(parts.inventory_sources),
         host_secrets: HostSecrets::default(),

@@ -6,6 +6,7 @@ use language::source::SourceLocation;
 use language::template::Templates;
 use language::yaml::{Data, Node};
 use playbook::controller_actions::{Action, META_ACTIONS, RAW_PARAMS};
+use playbook::library::originals::{BuiltinCall, Choice};
 use playbook::{
     Loop, Task, Vars, controller_actions, is_builtin_module, is_task_keyword, short_name,
 };
@@ -134,7 +135,51 @@ fn argument_error(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
     if let Some(free_form) = &task.action.free_form {
         args.insert("_raw_params".into(), free_form.raw_value());
     }
-    module_argument_error(module, &args, task, has_defaults)
+    module_argument_error(module, &args, task, has_defaults).filter(|_| {
+        let mut known = literal_arguments(task);
+        known.retain(|name, _| args.contains_key(name));
+        !is_left_to_original(task, &known)
+    })
+}
+
+/// Returns a task's arguments, with templates as unknown values.
+fn literal_arguments(task: &Task) -> Map {
+    fn literal(node: &Node) -> Value {
+        match node.data() {
+            Data::List(items) => Value::list(items.iter().map(literal)),
+            Data::Map(pairs) => {
+                pairs.iter().map(|(k, v)| (k.raw_value(), literal(v))).collect::<Map>().into()
+            }
+            _ if has_template(node) => Value::unknown("a template"),
+            _ => node.raw_value(),
+        }
+    }
+    task.action.args.iter().map(|(name, node)| (Value::str(name), literal(node))).collect()
+}
+
+/// Returns true if the original of the task's module has to judge these arguments.
+fn is_left_to_original(task: &Task, args: &Map) -> bool {
+    BuiltinCall::new(&task.action.module, args, &task.path)
+        .is_some_and(|call| !matches!(call.choose(), Choice::BuiltIn(_)))
+}
+
+/// Returns warnings if the built-in module ignores an argument, or an original that the project
+/// asks for cannot run.
+pub fn implementation_warnings(task: &Task) -> Vec<Diagnostic> {
+    let mut args = literal_arguments(task);
+    args.retain(|_, value| !matches!(value, Value::Unknown(_)));
+    let Some(call) = BuiltinCall::new(&task.action.module, &args, &task.path) else {
+        return Vec::new();
+    };
+    let locate = |warning: Diagnostic| warning.at(&task.action.place);
+    match call.choose() {
+        Choice::Original(_) => Vec::new(),
+        Choice::Unavailable(error) => vec![locate(*error)],
+        Choice::BuiltIn(warning) => {
+            let ignored = call.ignored_argument_warnings().into_iter().map(locate);
+            ignored.chain(warning.map(Diagnostic::input)).collect()
+        }
+    }
 }
 
 /// Returns the error for an unknown argument that is accepted only while its template yields
@@ -145,6 +190,9 @@ pub fn omittable_unknown_argument_error(task: &Task) -> Option<Diagnostic> {
     let omittable_args: Map =
         args.map(|(name, value)| (Value::str(name), value.raw_value())).collect();
     let error = reject_unknown(module.name, &omittable_args, (module.arguments)()).err()?;
+    if is_left_to_original(task, &literal_arguments(task)) {
+        return None;
+    }
     Some(located_error(task, error).note("the task fails unless this argument evaluates to `omit`"))
 }
 

@@ -28,6 +28,12 @@ pub(super) fn page(module: &Value) -> String {
             serde_yaml::to_string(&tasks).unwrap_or_default()
         );
     }
+    if let Some(notes) = module["implementation"]["notes"].as_array() {
+        out.push_str("\n## Implementation\n\n");
+        for note in notes.iter().filter_map(Value::as_str) {
+            let _ = writeln!(out, "- {note}");
+        }
+    }
     out
 }
 

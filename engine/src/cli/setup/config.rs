@@ -16,6 +16,13 @@ pub(crate) struct Config {
     file: Option<PathBuf>,
 }
 
+/// Warns about the entries of `original_modules` and `builtin_modules` that select nothing.
+pub(crate) fn warn_about_module_settings() {
+    for warning in playbook::library::originals::settings::unknown_entry_warnings() {
+        terminal::output::eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
+    }
+}
+
 impl Config {
     /// Reads the configuration file that Ansible would use, if there is one.
     pub(crate) fn read() -> Config {
@@ -39,6 +46,10 @@ impl Config {
         language::configuration::set_file(config.file.clone(), config.values.clone());
         config.configure_templates();
         playbook::library::add_module_dirs(config.paths("ANSIBLE_LIBRARY", "defaults", "library"));
+        playbook::library::originals::settings::configure(
+            &config.list("ENGINE_ORIGINAL_MODULES", "engine", "original_modules"),
+            &config.list("ENGINE_BUILTIN_MODULES", "engine", "builtin_modules"),
+        );
         for kind in language::plugins::Kind::ALL {
             let (variable, key) = (
                 format!("ANSIBLE_{}_PLUGINS", kind.as_str().to_uppercase()),

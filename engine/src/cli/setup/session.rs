@@ -208,6 +208,7 @@ impl Session {
         if let Some(warning) = unsupported::unsupported_settings_warning(config) {
             eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
         }
+        super::config::warn_about_module_settings();
         let run_options = resolve_run_options(hosts, connection, playbook, config)?;
         let options = Options {
             check: false,

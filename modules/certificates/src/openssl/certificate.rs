@@ -74,13 +74,13 @@ arguments! {
         /// Keep an existing certificate that differs only in its validity period.
         ignore_timestamps: bool = true,
         /// For the `acme` provider, which is not supported.
-        acme_accountkey_path: Option<PathBuf>,
+        acme_accountkey_path: Option<PathBuf> => Rejected,
         /// For the `acme` provider, which is not supported.
-        acme_challenge_path: Option<PathBuf>,
+        acme_challenge_path: Option<PathBuf> => Rejected,
         /// For the `acme` provider, which is not supported.
-        acme_chain: bool = false,
+        acme_chain: bool = false => Rejected,
         /// For the `acme` provider, which is not supported.
-        acme_directory: String = "https://acme-v02.api.letsencrypt.org/directory".to_string(),
+        acme_directory: String = "https://acme-v02.api.letsencrypt.org/directory".to_string() => Rejected,
         /// Regenerate the certificate on every run.
         force: bool = false,
         /// Back up the existing file before replacing or removing it.
@@ -88,13 +88,14 @@ arguments! {
         /// Return the certificate as `certificate`.
         return_content: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     } with file attributes
 }
 
 module! {
     name: "x509_certificate", collection: "community.crypto", aliases: ["openssl_certificate"], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages certificates that are self-signed or signed by a CA on the host. An existing \
           certificate is kept if a new one would differ only in its serial number and validity \

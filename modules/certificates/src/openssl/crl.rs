@@ -134,6 +134,7 @@ impl FromValue for Revoked {
 
 module! {
     name: "x509_crl", collection: "community.crypto", aliases: [], effects: Local,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages certificate revocation lists (CRLs), signed with the CA's key by the host's \
           `openssl`. With `ignore_timestamps`, a certificate keeps the date on which it was first \

@@ -109,13 +109,14 @@ arguments! {
         /// Return the CSR as `csr`.
         return_content: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     } with file attributes
 }
 
 module! {
     name: "openssl_csr", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages certificate signing requests (CSRs) with the host's `openssl`. An existing CSR \
           is kept if its content and its key match the task.",

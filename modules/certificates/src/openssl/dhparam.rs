@@ -24,13 +24,14 @@ arguments! {
         /// Return the parameters as `dhparams`.
         return_content: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     } with file attributes
 }
 
 module! {
     name: "openssl_dhparam", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Generates Diffie-Hellman parameters with the host's `openssl`. This can take several \
           minutes.",

@@ -65,13 +65,14 @@ arguments! {
         /// Return the key as `privatekey`. A raw key is Base64-encoded.
         return_content: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     } with file attributes
 }
 
 module! {
     name: "openssl_privatekey", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages private keys with the host's `openssl`. An existing key is kept if it has the \
           requested type, size, curve, format and passphrase. Keys do not appear in plans or \

@@ -60,8 +60,8 @@ arguments! {
         encryption_level: Level = Level::Auto,
         /// Iteration count for a new archive with `compatibility2022`. Defaults to 50000.
         iter_size: Option<i64>,
-        /// Ignored.
-        maciter_size: Option<i64>,
+        /// Ignored. The MAC has the iteration count that `openssl` chooses.
+        maciter_size: Option<i64> => Ignored,
         /// Regenerate the file on every run.
         force: bool = false,
         /// Back up the existing file before replacing or removing it.
@@ -69,13 +69,14 @@ arguments! {
         /// Return the file as `pkcs12`, Base64-encoded. It is redacted in all output.
         return_content: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     } with file attributes
 }
 
 module! {
     name: "openssl_pkcs12", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Bundles a private key and its certificates in a PKCS #12 archive, as used by browsers, \
           Java and Windows, or extracts such an archive as PEM. An existing archive is kept if \

@@ -35,12 +35,13 @@ arguments! {
         /// Return the key as `publickey`.
         return_content: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     } with file attributes
 }
 
 module! {
     name: "openssl_publickey", collection: "community.crypto", aliases: [], effects: Local,
+    traits: [client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Writes the public key of a private key to a file.",
     examples: [r#"{"path": "/scratch/key.pub", "privatekey_path": "/scratch/none.pem"}"#],

@@ -22,12 +22,13 @@ arguments! {
         /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     }
 }
 
 module! {
     name: "openssl_signature", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    traits: [client_programs = &["openssl"]],
     doc: "Signs a file with a private key on the host and returns the Base64-encoded signature as \
           `signature`. The signature covers the file's SHA-256 digest, except with EdDSA keys, \
           which sign the file itself and require OpenSSL 3. To verify it, use \

@@ -32,7 +32,7 @@ arguments! {
         /// as Unicode (`unicode`).
         name_encoding: Encoding = Encoding::Ignore,
         /// Ignored. The built-in parser is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     }
 }
 

@@ -30,7 +30,7 @@ arguments! {
         /// Fail if the input has more than one PEM block.
         strict: bool = false,
         /// Ignored. Input that is not a certificate is always rejected.
-        verify_cert_parsable: bool = false,
+        verify_cert_parsable: bool = false => NoEffect,
         /// Back up the existing file before replacing it.
         backup: bool = false,
     } with file attributes

@@ -23,12 +23,13 @@ arguments! {
         /// Fail if the key's parameters are inconsistent.
         check_consistency: bool = false,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     }
 }
 
 module! {
     name: "openssl_privatekey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    traits: [client_programs = &["openssl"]],
     doc: "Returns the type and parameters of a private key.",
     examples: [r#"{"path": "/etc/ssl/www.key"}"#],
 }

@@ -18,7 +18,7 @@ arguments! {
         /// Content of the public key, instead of `path`.
         content: Option<String>,
         /// Ignored. The built-in parser is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     }
 }
 

@@ -87,7 +87,7 @@ arguments! {
         /// If true, use TLS and verify the Docker Engine's certificate.
         validate_certs ["tls_verify"]: bool = false,
         /// Ignored. The Docker CLI expects the host name in `docker_host`.
-        tls_hostname: Option<String>,
+        tls_hostname: Option<String> => Ignored,
         /// A file with the CA certificates to trust.
         ca_path ["ca_cert", "tls_ca_cert", "cacert_path"]: Option<PathBuf>,
         /// The client certificate.

@@ -97,7 +97,7 @@ arguments! {
             /// Build stage to stop at.
             target: Option<String>,
             /// Ignored. The Docker client's proxy settings are not passed to the build.
-            use_config_proxy: Option<bool>,
+            use_config_proxy: Option<bool> => Ignored,
         },
         /// Pull settings for `source: pull`.
         pull: Option<Map> {

@@ -37,17 +37,17 @@ arguments! {
         /// Path of the `helm` binary.
         binary_path: Option<PathBuf>,
         /// Ignored. This module does not contact a cluster.
-        kubeconfig ["kubeconfig_path"]: Option<Value>,
+        kubeconfig ["kubeconfig_path"]: Option<Value> => NoEffect,
         /// Ignored. This module does not contact a cluster.
-        context ["kube_context"]: Option<String>,
+        context ["kube_context"]: Option<String> => NoEffect,
         /// Ignored. This module does not contact a cluster.
-        host: Option<String>,
+        host: Option<String> => NoEffect,
         /// Ignored. This module does not contact a cluster.
-        api_key: Option<String>,
+        api_key: Option<String> => NoEffect,
         /// Ignored. This module does not contact a cluster.
-        ca_cert ["ssl_ca_cert"]: Option<PathBuf>,
+        ca_cert ["ssl_ca_cert"]: Option<PathBuf> => NoEffect,
         /// Ignored. This module does not contact a cluster.
-        validate_certs ["verify_ssl"]: bool = true,
+        validate_certs ["verify_ssl"]: bool = true => NoEffect,
     }
 }
 

@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 arguments! {
     pub struct Args {
         /// Ignored. The cluster is always queried.
-        invalidate_cache: bool = true,
+        invalidate_cache: bool = true => NoEffect,
     } with kubernetes connection
 }
 

@@ -66,7 +66,7 @@ arguments! {
         /// used. Defaults to `strategic-merge`, then `merge`.
         merge_type: Vec<Merge> = Vec::new(),
         /// Ignored. Server-side apply is always used.
-        apply: bool = false,
+        apply: bool = false => Ignored,
         /// Server-side apply settings: `field_manager` and `force_conflicts`. If omitted, conflicts
         /// are forced.
         server_side_apply: Option<Map> {
@@ -118,21 +118,22 @@ arguments! {
         continue_on_error: bool = false,
         /// Fields to omit from the result.
         hidden_fields: Vec<String> = vec!["metadata.managedFields".to_string()],
-        /// Ignored. The server always validates the objects, in plans too.
+        /// Options for validation by the client. The server always validates the objects, in plans
+        /// too.
         validate: Option<Map> {
-            /// Ignored.
-            fail_on_error: Option<bool>,
-            /// Ignored.
-            strict: Option<bool>,
-            /// Ignored.
-            version: Option<String>,
+            /// Ignored. An object that the server rejects always fails the task.
+            fail_on_error: Option<bool> => Ignored,
+            /// Ignored. The server decides about unknown fields.
+            strict: Option<bool> => Ignored,
+            /// Ignored. The server's own version applies.
+            version: Option<String> => Ignored,
         },
     } with kubernetes connection
 }
 
 module! {
     name: "k8s", collection: "kubernetes.core", aliases: ["kubernetes"], effects: World,
-    traits: [reads_controller_files],
+    traits: [action_arguments = &[("src", None), ("template", None)], reads_controller_files],
     resources: |task| {
         let objects = named_objects(task);
         // With several objects, a change to the definition does not show which of them it affects.

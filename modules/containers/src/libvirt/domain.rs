@@ -56,6 +56,7 @@ arguments! {
 
 module! {
     name: "virt", collection: "community.libvirt", aliases: [], effects: World,
+    traits: [client_programs = &["virsh"]],
     resources: |task| {
         let from_xml = task.text("xml").and_then(|xml| domain_name(&parse_xml(xml).ok()?));
         let machine = task

@@ -42,7 +42,7 @@ arguments! {
 module! {
     name: "virt_net", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
-    traits: [fact_variables = &["ansible_libvirt_networks"]],
+    traits: [client_programs = &["virsh"], fact_variables = &["ansible_libvirt_networks"]],
     resources: |task| {
         let states = ["absent", "undefined"];
         task.resources(Kind::LibvirtNetwork, "{name}")

@@ -51,7 +51,7 @@ arguments! {
 module! {
     name: "virt_pool", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
-    traits: [fact_variables = &["ansible_libvirt_pools"]],
+    traits: [client_programs = &["virsh"], fact_variables = &["ansible_libvirt_pools"]],
     resources: |task| {
         let states = ["absent", "undefined", "deleted"];
         task.resources(Kind::LibvirtPool, "{name}")

@@ -106,11 +106,11 @@ arguments! {
         /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
         /// Ignored. The module never attaches to the container.
-        detach: bool = true,
+        detach: bool = true => Ignored,
         /// Ignored. The module never attaches to the container.
-        detach_keys: Option<String>,
+        detach_keys: Option<String> => NoEffect,
         /// Ignored. `engine` always reports what it did.
-        debug: bool = false,
+        debug: bool = false => NoEffect,
     }
 }
 

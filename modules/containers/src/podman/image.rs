@@ -75,7 +75,7 @@ arguments! {
             /// Key to sign the image with.
             sign_by: Option<String>,
             /// Ignored. The host's SSH configuration is used.
-            ssh: Option<String>,
+            ssh: Option<String> => Ignored,
             /// Additional options for `podman push`.
             extra_args: Option<String>,
         } = Map::default(),

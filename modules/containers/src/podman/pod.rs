@@ -67,7 +67,7 @@ arguments! {
         /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
         /// Ignored. `engine` always reports what it did.
-        debug: bool = false,
+        debug: bool = false => NoEffect,
     }
 }
 

@@ -37,7 +37,7 @@ arguments! {
         /// The credentials, as `user:password`.
         auth_credential: Option<String>,
         /// Must be false: TLS is not supported.
-        use_tls: bool = false,
+        use_tls: bool = false => Rejected,
     }
 }
 

@@ -167,7 +167,7 @@ fn add_grants(
     client: &Client,
     update: &mut AccountUpdate,
 ) -> Result<(), ModuleError> {
-    let requested = parse_requested_grants(privileges, args.column_case_sensitive == Some(true))?;
+    let requested = parse_requested_grants(privileges, args.column_case_sensitive != Some(false))?;
     let empty = BTreeSet::new();
     let no_grants = Grants::new();
     let current = existing.map_or(&no_grants, |t| &t.grants);

@@ -46,15 +46,15 @@ arguments! {
         /// Additional command-line options for the dump program.
         dump_extra_args: Option<String>,
         /// Accepted but ignored: a failed dump always fails the task.
-        pipefail: bool = false,
+        pipefail: bool = false => NoEffect,
         /// Accepted but ignored: task arguments are never interpreted by a shell.
-        use_shell: bool = false,
+        use_shell: bool = false => NoEffect,
         /// Accepted but ignored: the password never appears on a command line.
-        unsafe_login_password: bool = false,
+        unsafe_login_password: bool = false => NoEffect,
         /// Accepted but ignored: only `config_file` is ever read.
-        restrict_config_file: bool = false,
+        restrict_config_file: bool = false => NoEffect,
         /// Accepted but ignored: the task's arguments always take precedence.
-        config_overrides_defaults: bool = false,
+        config_overrides_defaults: bool = false => Ignored,
         /// If false, do not write the changes to the binary log.
         sql_log_bin: bool = true,
         /// If true, first try to log in as root without a password.
@@ -65,6 +65,7 @@ arguments! {
 module! {
     name: "mysql_db", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["mysql", "mariadb"]],
     resources: |task| {
         if task.is("state", &["dump", "import"]) {
             task.resources(Kind::Command, "{state} {target}")

@@ -43,7 +43,7 @@ arguments! {
 
 module! {
     name: "mysql_query", collection: "community.mysql", aliases: [], effects: World,
-    traits: [declares_nothing, withheld_arguments = &["positional_args", "named_args"]],
+    traits: [client_programs = &["mysql", "mariadb"], declares_nothing, withheld_arguments = &["positional_args", "named_args"]],
     resources: |task| task.resources(Kind::Query, "{query}"),
     doc: "Runs SQL statements on a MySQL or MariaDB server. Read-only statements also run during \
           a plan, in a read-only transaction; for all others, the plan shows that they will run. \

@@ -76,6 +76,7 @@ arguments! {
 
 module! {
     name: "mysql_replication", collection: "community.mysql", aliases: [], effects: World,
+    traits: [client_programs = &["mysql", "mariadb"]],
     doc: "Manages MySQL and MariaDB replication. If the replica already follows the given \
           primary, only the settings that differ are changed, so it continues from its current \
           position. The log position and password are set on a stopped replica but left alone on \

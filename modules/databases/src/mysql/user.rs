@@ -47,7 +47,7 @@ arguments! {
         append_privs: bool = false,
         /// If true, revoke the privileges in `priv` instead of granting them.
         subtract_privs: bool = false,
-        /// If true, column names in `priv` are case-sensitive.
+        /// If false, convert the column names in `priv` to upper case. Defaults to true.
         column_case_sensitive: Option<bool>,
         /// TLS requirements for connections: `SSL`, `X509`, or `SUBJECT`, `ISSUER` and `CIPHER`
         /// with values.
@@ -76,6 +76,7 @@ arguments! {
 module! {
     name: "mysql_user", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["mysql", "mariadb"]],
     resources: |task| task.resources(Kind::DatabaseUser, "{name}@{host=localhost}"),
     doc: "Manages MySQL and MariaDB accounts. The password, privileges, limits and TLS \
           requirements are compared with those on the server. The client receives statements on \
@@ -157,7 +158,8 @@ fn account_hosts(
     let found: Vec<String> =
         client.query_tables(&sql, host)?.iter().flat_map(super::Table::first_column).collect();
     if found.is_empty() && args.state == State::Present {
-        return Err(Failure::new("host_all parameter cannot be used when adding a user").into());
+        return Err(host
+            .defer_failure(Failure::new("host_all parameter cannot be used when adding a user")));
     }
     Ok(found)
 }
@@ -207,7 +209,7 @@ fn show_account_sql(account_sql: &str, client: &Client) -> String {
 fn parse_account(args: &Args, tables: &[super::Table]) -> Account {
     let created = tables.first().and_then(super::Table::first_value).unwrap_or_default();
     let grants: Vec<String> = tables.iter().skip(1).flat_map(super::Table::first_column).collect();
-    Account::parse(&created, &grants, args.column_case_sensitive == Some(true))
+    Account::parse(&created, &grants, args.column_case_sensitive != Some(false))
 }
 
 /// Creates, alters or drops the user's account for the host `account_host`. Updates `client` if

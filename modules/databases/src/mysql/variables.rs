@@ -26,6 +26,7 @@ arguments! {
 module! {
     name: "mysql_variables", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["mysql", "mariadb"]],
     resources: |task| {
         task.resources(Kind::DatabaseVariable, "{variable}")
             .updated()

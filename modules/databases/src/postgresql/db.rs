@@ -58,6 +58,7 @@ arguments! {
 module! {
     name: "postgresql_db", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["psql"]],
     resources: |task| {
         match task.text("state") {
             Some("dump" | "restore") => task.resources(Kind::Command, "{state} {name} {target}"),
@@ -276,8 +277,12 @@ fn converge_present(
                 (&"locale_provider", &args.locale_provider),
             ]);
             for (field, value) in immutable_settings.filter(|(_, value)| !value.is_empty()) {
-                let actual = current[*field].as_str().unwrap_or_default();
-                if normalize(actual) != normalize(value) {
+                // A database that is only planned lacks the settings that its task omits.
+                let Some(actual) = current.get(*field) else { continue };
+                let actual = actual.as_str().unwrap_or_default();
+                let is_same = normalize(actual) == normalize(value)
+                    || *field == "encoding" && is_same_encoding(actual, value, client, host)?;
+                if !is_same {
                     let message = format!(
                         "Changing {field} is not supported. Current {field}: {actual}, wanted: {value}"
                     );
@@ -336,6 +341,20 @@ fn converge_present(
     host.perform_change(change, Value::from_json(&new_state), |host| {
         client.execute_without_transaction(sql, host)
     })
+}
+
+/// Asks the server whether two names mean one encoding, as `unicode` and `UTF8` do.
+fn is_same_encoding(
+    left: &str,
+    right: &str,
+    client: &Client,
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let [left, right] = [left, right]
+        .map(|name| format!("pg_catalog.pg_char_to_encoding({})", quote_literal(name)));
+    let row = client.query_row(&format!("SELECT {left} = {right} AS is_same"), host)?;
+    // A server that is not installed yet returns no rows.
+    Ok(row.is_none_or(|row| row["is_same"] == true))
 }
 
 /// Returns the extra options that make a restore stop at the first error and run in one

@@ -36,6 +36,7 @@ arguments! {
 module! {
     name: "postgresql_ext", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["psql"]],
     resources: |task| task.resources(Kind::DatabaseExtension, "{login_db} {name}"),
     doc: "Manages the extensions of a PostgreSQL database.",
     examples: [r#"{"name": "pg_trgm", "login_db": "app"}"#],

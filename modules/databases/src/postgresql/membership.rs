@@ -31,6 +31,7 @@ arguments! {
 module! {
     name: "postgresql_membership", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["psql"]],
     resources: |task| task.resources(Kind::DatabaseMembership, "{target_roles} in {groups}"),
     doc: "Manages PostgreSQL role memberships, which give members the privileges of their groups.",
     examples: [r#"{"groups": ["readers"], "target_roles": ["ann", "bob"]}"#],

@@ -17,6 +17,7 @@ arguments! {
 module! {
     name: "postgresql_ping", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Reads,
+    traits: [client_programs = &["psql"]],
     doc: "Reports whether a PostgreSQL server is available, and its version.",
     examples: [r#"{"login_db": "app"}"#],
 }

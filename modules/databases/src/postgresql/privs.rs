@@ -49,10 +49,12 @@ arguments! {
 module! {
     name: "postgresql_privs", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["psql"]],
     resources: |task| task.resources(Kind::DatabasePrivileges, "{login_db} for {roles}"),
     doc: "Manages privileges on PostgreSQL objects, default privileges for future objects, and \
           group membership. The current state is read from the server's access control lists and \
-          includes owners' implicit privileges.",
+          includes owners' implicit privileges. Granting default privileges revokes the roles' \
+          other default privileges for that type of object.",
     examples: [
         r#"{"login_db": "app", "roles": "reader", "privs": "SELECT", "objs": "ALL_IN_SCHEMA"}"#,
         r#"{"login_db": "app", "roles": "app", "type": "database", "objs": "app", "privs": "ALL", "grant_option": true}"#,
@@ -373,12 +375,14 @@ impl PrivilegeTask<'_> {
         Ok((column("name"), column("quoted_name"), acl_entries(&rows)))
     }
 
-    /// Returns a role's name as ACLs list it, resolving `CURRENT_USER` and the like to the login
-    /// user.
+    /// Returns a role's name as ACLs list it, resolving `CURRENT_USER` and the like.
     fn role_name(&self, name: &str) -> String {
         match quote_role(name).as_str() {
             "PUBLIC" => "PUBLIC".into(),
-            "CURRENT_USER" | "CURRENT_ROLE" | "SESSION_USER" => self.args.login_user.clone(),
+            "CURRENT_USER" | "CURRENT_ROLE" => {
+                self.args.session_role.as_ref().unwrap_or(&self.args.login_user).clone()
+            }
+            "SESSION_USER" => self.args.login_user.clone(),
             _ => name.to_string(),
         }
     }
@@ -413,10 +417,16 @@ impl PrivilegeTask<'_> {
             _ => grant_statements(self.args, kind, &privileges, &quoted_names, &roles, needed),
         };
         if !differences.is_empty() {
-            self.apply_and_verify(statements.clone(), &differences, host, |task, host| {
-                let (_, _, existing) = task.read_acls(host)?;
-                Ok(task.compare_acls(&privileges, keys, &existing).1)
-            })?;
+            self.apply_and_verify(
+                self.args.state,
+                statements.clone(),
+                &differences,
+                host,
+                |task, host| {
+                    let (_, _, existing) = task.read_acls(host)?;
+                    Ok(task.compare_acls(&privileges, keys, &existing).1)
+                },
+            )?;
         }
         Ok(statements)
     }
@@ -469,6 +479,7 @@ impl PrivilegeTask<'_> {
     /// difference. Does nothing if this plan already has the same statements.
     fn apply_and_verify(
         &self,
+        state: State,
         statements: Vec<String>,
         differences: &[String],
         host: &mut Host,
@@ -478,12 +489,12 @@ impl PrivilegeTask<'_> {
         if host.planned_state("database privileges", &name).is_some() {
             return Ok(());
         }
-        let (before, after) = if self.args.state == State::Absent {
+        let (before, after) = if state == State::Absent {
             (Value::from(differences.to_vec()), Value::Null)
         } else {
             (Value::Null, Value::from(differences.to_vec()))
         };
-        let action = if self.args.state == State::Absent { Action::Delete } else { Action::Create };
+        let action = if state == State::Absent { Action::Delete } else { Action::Create };
         let change =
             Change::new(action, "database privileges", name).field("privileges", before, after);
         host.perform_change(change, Value::Bool(true), |host| {
@@ -504,7 +515,7 @@ impl PrivilegeTask<'_> {
     fn converge_defaults(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let targets = match &self.args.target_roles {
             Some(text) => split_commas(text),
-            None => vec![self.args.login_user.clone()],
+            None => vec![self.role_name("CURRENT_USER")],
         };
         let mut all = Vec::new();
         let objects = match self.objects.iter().any(|object| object == "ALL_DEFAULT") {
@@ -549,50 +560,96 @@ impl PrivilegeTask<'_> {
     ) -> Result<Vec<String>, ModuleError> {
         let (letter, plural) = object_type;
         let schema = self.schema().filter(|_| letter != 'n');
-        let schema_filter = schema.map_or("d.defaclnamespace = 0".to_string(), |s| {
-            format!("n.nspname = {}", quote_literal(s))
-        });
-        let query = format!(
-            "SELECT {} AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
-             x.privilege_type AS privilege, x.is_grantable AS grantable FROM pg_catalog.pg_default_acl d \
-             LEFT JOIN pg_catalog.pg_namespace n ON n.oid = d.defaclnamespace, LATERAL pg_catalog.aclexplode(d.defaclacl) x \
-             WHERE d.defaclobjtype = '{letter}' AND pg_catalog.pg_get_userbyid(d.defaclrole) = {} AND {schema_filter}",
-            quote_literal(plural),
-            quote_literal(target)
-        );
-        let keys = [plural.to_string()];
-        let existing = acl_entries(&self.client.query_rows(&query, host)?);
-        let ((grant, revoke_grant_option), differences) =
-            self.compare_acls(privileges, &keys, &existing);
-        if differences.is_empty() {
-            return Ok(Vec::new());
-        }
-        let roles = self.roles.iter().map(|name| quote_role(name)).collect::<Vec<_>>().join(", ");
-        let schema_filter =
+        let query = default_acl_query(&self.role_name(target), schema, object_type);
+        let read = |host: &mut Host| {
+            Ok::<_, ModuleError>(acl_entries(&self.client.query_rows(&query, host)?))
+        };
+        let existing = read(host)?;
+        let in_schema =
             schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", quote_identifier(s)));
-        let alter_prefix =
-            format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{schema_filter}", quote_role(target));
-        let list = privileges.join(", ");
+        let alter = format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{in_schema}", quote_role(target));
         let mut sql = Vec::new();
-        if self.args.state == State::Absent {
-            sql.push(format!("{alter_prefix} REVOKE {list} ON {plural} FROM {roles}"));
-        } else {
-            let option =
-                if self.args.grant_option == Some(true) { " WITH GRANT OPTION" } else { "" };
-            sql.extend(
-                grant
-                    .then(|| format!("{alter_prefix} GRANT {list} ON {plural} TO {roles}{option}")),
-            );
-            sql.extend(revoke_grant_option.then(|| {
-                format!("{alter_prefix} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")
-            }));
+        let surplus = self.surplus_defaults(privileges, &existing);
+        if !surplus.is_empty() {
+            sql.extend(surplus.iter().map(|clause| format!("{alter} REVOKE {clause}")));
+            self.apply_and_verify(State::Absent, sql.clone(), &surplus, host, |task, host| {
+                Ok(task.surplus_defaults(privileges, &read(host)?))
+            })?;
         }
-        self.apply_and_verify(sql.clone(), &differences, host, |task, host| {
-            let existing = acl_entries(&task.client.query_rows(&query, host)?);
-            Ok(task.compare_acls(privileges, &keys, &existing).1)
-        })?;
+        let keys = [plural.to_string()];
+        let ((grant, _), differences) = self.compare_acls(privileges, &keys, &existing);
+        let roles = self.roles.iter().map(|name| quote_role(name)).collect::<Vec<_>>().join(", ");
+        let list = privileges.join(", ");
+        let option = if self.args.grant_option == Some(true) { " WITH GRANT OPTION" } else { "" };
+        let statement = match self.args.state {
+            State::Absent if !differences.is_empty() => {
+                format!("{alter} REVOKE {list} ON {plural} FROM {roles}")
+            }
+            State::Present if grant => {
+                format!("{alter} GRANT {list} ON {plural} TO {roles}{option}")
+            }
+            _ => return Ok(sql),
+        };
+        sql.push(statement.clone());
+        self.apply_and_verify(
+            self.args.state,
+            vec![statement],
+            &differences,
+            host,
+            |task, host| Ok(task.compare_acls(privileges, &keys, &read(host)?).1),
+        )?;
         Ok(sql)
     }
+
+    /// Returns a `REVOKE` clause for each default privilege that the roles have beyond the task's.
+    /// Unlike privileges on objects, these are set exactly.
+    fn surplus_defaults(
+        &self,
+        privileges: &[String],
+        existing: &BTreeSet<AclEntry>,
+    ) -> Vec<String> {
+        let mut clauses = Vec::new();
+        for (objects, role, privilege, is_grantable) in existing {
+            if self.args.state == State::Absent
+                || self.roles.iter().all(|name| self.role_name(name) != *role)
+            {
+                continue;
+            }
+            let clause = format!("{privilege} ON {objects} FROM {}", quote_role(role));
+            if !privileges.contains(privilege) {
+                clauses.push(clause);
+            } else if *is_grantable && self.args.grant_option != Some(true) {
+                clauses.push(format!("GRANT OPTION FOR {clause}"));
+            }
+        }
+        clauses
+    }
+}
+
+/// Returns the query for the default privileges on the objects that `owner` creates.
+fn default_acl_query(owner: &str, schema: Option<&str>, (letter, plural): (char, &str)) -> String {
+    // Without a schema, the server's own defaults apply until they are first altered.
+    let (namespace, initial) = match schema {
+        Some(schema) => (
+            format!(
+                "(SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = {})",
+                quote_literal(schema)
+            ),
+            "NULL".to_owned(),
+        ),
+        None => {
+            let letter = if letter == 'S' { 's' } else { letter };
+            ("0".to_owned(), format!("pg_catalog.acldefault('{letter}', r.oid)"))
+        }
+    };
+    format!(
+        "SELECT {} AS name, CASE WHEN x.grantee = 0 THEN 'PUBLIC' ELSE pg_catalog.pg_get_userbyid(x.grantee) END AS role, \
+         x.privilege_type AS privilege, x.is_grantable AS grantable FROM pg_catalog.pg_roles r \
+         LEFT JOIN pg_catalog.pg_default_acl d ON d.defaclrole = r.oid AND d.defaclobjtype = '{letter}' AND d.defaclnamespace = {namespace}, \
+         LATERAL pg_catalog.aclexplode(nullif(coalesce(d.defaclacl, {initial}), '{{}}')) x WHERE r.rolname = {}",
+        quote_literal(plural),
+        quote_literal(owner)
+    )
 }
 
 /// Converts the rows of an ACL query to entries. The column `grantable` is the grant option.

@@ -39,7 +39,7 @@ arguments! {
 
 module! {
     name: "postgresql_query", collection: "community.postgresql", aliases: [], effects: World,
-    traits: [declares_nothing, withheld_arguments = &["positional_args", "named_args"]],
+    traits: [client_programs = &["psql"], declares_nothing, withheld_arguments = &["positional_args", "named_args"]],
     resources: |task| task.resources(Kind::Query, "{query}"),
     doc: "Runs SQL statements in a PostgreSQL database. Read-only statements also run during a \
           plan, in a read-only transaction; for all others, the plan shows that they will run.",

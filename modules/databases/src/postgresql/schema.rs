@@ -32,6 +32,7 @@ arguments! {
 module! {
     name: "postgresql_schema", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["psql"]],
     resources: |task| task.resources(Kind::DatabaseSchema, "{login_db=postgres} {name}"),
     doc: "Manages the schemas of a PostgreSQL database.",
     examples: [r#"{"name": "app", "login_db": "app", "owner": "app"}"#],

@@ -26,7 +26,7 @@ arguments! {
         /// The password, in plaintext or as an MD5 or SCRAM hash.
         password: Option<String>,
         /// Accepted but ignored: servers always store passwords as hashes.
-        encrypted: bool = true,
+        encrypted: bool = true => NoEffect,
         /// If true, do not change the password of an existing role.
         no_password_changes: bool = false,
         /// Role attributes, e.g. `CREATEDB,NOSUPERUSER`.
@@ -54,6 +54,7 @@ arguments! {
 module! {
     name: "postgresql_user", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
+    traits: [client_programs = &["psql"]],
     resources: |task| task.resources(Kind::DatabaseRole, "{name}"),
     doc: "Manages PostgreSQL roles. The password is compared with the stored hash and only set if \
           it differs, or if the login user may not read the hash. Neither the password nor the \

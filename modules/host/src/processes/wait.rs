@@ -42,13 +42,13 @@ impl Host {
                 .map(Some)
                 .ok_or_else(|| ModuleError::Unknown(condition.to_string()));
         }
-        let deadline = Instant::now() + settings.timeout;
+        let started = Instant::now();
         self.sleep(settings.delay)?;
         loop {
             if let Some(found) = check(self)? {
                 return Ok(Some(found));
             }
-            let left = deadline.saturating_duration_since(Instant::now());
+            let left = settings.timeout.saturating_sub(started.elapsed());
             if left.is_zero() {
                 return Ok(None);
             }
@@ -86,12 +86,12 @@ impl Host {
         timeout: Duration,
         mut is_complete: impl FnMut(&[u8]) -> bool,
     ) -> Option<Vec<u8>> {
-        let deadline = Instant::now() + timeout;
+        let started = Instant::now();
         let mut stream = connect(address, port, timeout)?;
         let mut received = Vec::new();
         let mut buffer = [0; 4096];
         while !is_complete(&received) {
-            let left = deadline.saturating_duration_since(Instant::now());
+            let left = timeout.saturating_sub(started.elapsed());
             if left.is_zero() || stream.set_read_timeout(Some(left)).is_err() {
                 break;
             }

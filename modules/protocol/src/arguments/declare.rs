@@ -25,6 +25,9 @@
 /// declare the suboptions of its dictionaries. The module receives them under their canonical
 /// names, coerced to their types; undeclared keys are rejected.
 ///
+/// An argument that the module does not implement ends with `=> NoEffect`, `=> Ignored` or
+/// `=> Rejected`.
+///
 /// A first line such as `@no_leading_dash ["name"];` lists the arguments whose values are passed to
 /// programs, and so must not begin with a dash.
 #[macro_export]
@@ -33,18 +36,20 @@ macro_rules! arguments {
     (@default $default:expr) => { Some($default) };
     (@text) => { None::<&'static str> };
     (@text $default:expr) => { Some::<&'static str>(stringify!($default)) };
+    (@support) => { $crate::unstable::Support::Implemented };
+    (@support $support:ident) => { $crate::unstable::Support::$support };
     (@name $field:ident) => { stringify!($field) };
     (@name $field:ident $rename:literal) => { $rename };
     (@declared $(
-        $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)?
+        $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)?
     ),* $(,)?) => {
         &[$( $crate::arguments::Argument {
             name: $crate::arguments!(@name $field $($rename)?),
             aliases: &[$($($alias),*)?],
-            kind: <$ty as $crate::arguments::FromValue>::KIND $(.with_options({
+            kind: $crate::arguments!(@support $($support)?).attach_to(<$ty as $crate::arguments::FromValue>::KIND $(.with_options({
                 const OPTIONS: &[$crate::arguments::Argument] = $crate::arguments!(@declared $($option)*);
                 OPTIONS
-            }))?,
+            }))?),
             required: $crate::arguments!(@text $($default)?).is_none() && !<$ty as $crate::arguments::FromValue>::OPTIONAL,
             default: $crate::arguments::default_unless_agent($crate::arguments!(@text $($default)?)),
             choices: <$ty as $crate::arguments::FromValue>::CHOICES,
@@ -55,7 +60,7 @@ macro_rules! arguments {
         $(#[$meta:meta])*
         $vis:vis struct $name:ident {
             $(@no_leading_dash [$($guarded:literal),* $(,)?];)?
-            $( $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? ),* $(,)?
+            $( $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)? ),* $(,)?
         }
     ) => {
         $(#[$meta])*
@@ -65,7 +70,7 @@ macro_rules! arguments {
 
         impl $name {
             const DECLARED: &'static [$crate::arguments::Argument] = $crate::arguments!(@declared $(
-                $(#[doc = $doc])* $field $(as $rename)? $([$($alias),*])? : $ty $({ $($option)* })? $(= $default)?
+                $(#[doc = $doc])* $field $(as $rename)? $([$($alias),*])? : $ty $({ $($option)* })? $(= $default)? $(=> $support)?
             ),*);
         }
 

@@ -1,7 +1,7 @@
 //! The controller's request to run a module, or another operation on a host.
 
 use super::{Encoded, Notifier};
-use crate::change::ResourcePattern;
+use crate::change::{Change, ResourcePattern};
 use crate::ledger::{Task, TaskMetadata};
 use crate::messages::{
     JournalStep, PendingHandler, QueuePosition, ReviewedPackages, RollbackTimer, UndoRequest,
@@ -130,6 +130,8 @@ pub struct Request {
 pub enum Operation {
     /// Runs the request's module.
     RunModule,
+    /// Answers a question, and leaves the host, its records and its plan as they are.
+    Inspect(Inspection),
     /// Reads or updates the ledger or the undo data.
     QueryLedger(LedgerQuery),
     /// Only looks up or records the request's journal step, whose work happens elsewhere.
@@ -188,6 +190,17 @@ impl Mode {
     pub fn simulated(self) -> Mode {
         if self.is_live() { Mode::PLAN } else { self }
     }
+}
+
+/// A question that the controller asks before it runs the original of a built-in module.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Inspection {
+    /// Fails unless one of these programs is installed, or a planned task may install it.
+    FindProgram(Vec<String>),
+    /// Returns the changes that the request's module would make.
+    DryRun,
+    /// Fails if the request's protection forbids one of these changes.
+    CheckProtection(Vec<Change>),
 }
 
 /// The changes that a request may make to the host. Simulated changes need no permission.

@@ -88,16 +88,16 @@ arguments! {
         ssh_key_comment: Option<String>,
         /// The passphrase for the SSH private key.
         ssh_key_passphrase: Option<String>,
-        /// Solaris authorizations. Accepted but ignored.
-        authorization: Option<String>,
-        /// Solaris profiles. Accepted but ignored.
-        profile: Option<String>,
-        /// Solaris roles. Accepted but ignored.
-        role: Option<String>,
-        /// The BSD login class. Accepted but ignored.
-        login_class: Option<String>,
-        /// Hides the user from the macOS login window. Accepted but ignored.
-        hidden: Option<bool>,
+        /// Solaris authorizations. Ignored, as Ansible does on Linux.
+        authorization: Option<String> => NoEffect,
+        /// Solaris profiles. Ignored, as Ansible does on Linux.
+        profile: Option<String> => NoEffect,
+        /// Solaris roles. Ignored, as Ansible does on Linux.
+        role: Option<String> => NoEffect,
+        /// The BSD login class. Ignored, as Ansible does on Linux.
+        login_class: Option<String> => NoEffect,
+        /// Hides the user from the macOS login window. Ignored, as Ansible does on Linux.
+        hidden: Option<bool> => NoEffect,
     }
 }
 

@@ -36,9 +36,9 @@ arguments! {
         /// If true, expand `$NAME` and `~` in the arguments.
         expand_argument_vars: bool = true,
         /// Ignored with a warning, because no shell is used.
-        executable: Option<String>,
+        executable: Option<String> => NoEffect,
         /// Ignored with a warning. Ansible removed this argument in 2.14.
-        warn: Option<Value>,
+        warn: Option<Value> => NoEffect,
     }
 }
 

@@ -35,7 +35,7 @@ arguments! {
         /// argument.
         expand_argument_vars: Option<Value>,
         /// Ignored with a warning. Ansible removed this argument in 2.14.
-        warn: Option<Value>,
+        warn: Option<Value> => NoEffect,
     }
 }
 

@@ -15,7 +15,7 @@ arguments! {
         /// Glob patterns. Only return facts whose names match one of them.
         filter: Option<Vec<String>>,
         /// Accepted for compatibility but ignored: facts are read immediately.
-        gather_timeout: u64 = 10,
+        gather_timeout: u64 = 10 => Ignored,
         /// The directory that contains local facts.
         fact_path: String = "/etc/ansible/facts.d".to_string(),
     }

@@ -43,7 +43,7 @@ contract::arguments! {
         /// never (`no_mask`).
         recalculate_mask: Mask = Mask::Default,
         /// Must be false: NFSv4 ACLs are not supported.
-        use_nfsv4_acls: bool = false,
+        use_nfsv4_acls: bool = false => Rejected,
     }
 }
 

@@ -72,11 +72,11 @@ arguments! {
         /// If true, log in as the user from the inventory.
         set_remote_user: bool = true,
         /// Accepted but ignored: the connection's own SSH options are always used.
-        use_ssh_args: bool = false,
+        use_ssh_args: bool = false => NoEffect,
         /// Accepted but ignored: the run's existing connection is always used.
-        ssh_connection_multiplexing: bool = false,
+        ssh_connection_multiplexing: bool = false => NoEffect,
         /// Accepted but ignored: the host key is checked as for any other connection.
-        verify_host: bool = false,
+        verify_host: bool = false => Ignored,
         /// The address of the remote side, or unset if both sides are local. Set by `engine`.
         remote as "_remote": Option<String>,
         /// The remote shell command that reaches the remote side. Set by `engine`.

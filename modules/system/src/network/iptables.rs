@@ -118,7 +118,7 @@ arguments! {
         /// Seconds to wait for the xtables lock.
         wait: Option<String>,
         /// Ignored. The module never resolves names when listing rules.
-        numeric: bool = false,
+        numeric: bool = false => NoEffect,
     }
 }
 

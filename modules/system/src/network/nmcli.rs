@@ -70,7 +70,7 @@ arguments! {
         conn_reload: bool = false,
         /// Ignored. A property that NetworkManager does not support always fails with its error
         /// message.
-        ignore_unsupported_suboptions: bool = false,
+        ignore_unsupported_suboptions: bool = false => Ignored,
     }
 }
 

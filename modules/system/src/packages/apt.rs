@@ -48,7 +48,7 @@ arguments! {
         /// removal of essential packages (dangerous).
         force: bool = false,
         /// Accepted but ignored: apt-get is always used.
-        force_apt_get: bool = false,
+        force_apt_get: bool = false => NoEffect,
         /// If true, install packages that cannot be authenticated (insecure).
         allow_unauthenticated ["allow-unauthenticated"]: bool = false,
         /// If true, allow downgrading installed packages.
@@ -77,7 +77,7 @@ arguments! {
         /// How many seconds to wait for the dpkg lock.
         lock_timeout: u64 = 60,
         /// Accepted but ignored: no Python libraries are needed.
-        auto_install_module_deps: bool = true,
+        auto_install_module_deps: bool = true => NoEffect,
     }
 }
 

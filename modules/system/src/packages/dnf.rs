@@ -69,7 +69,7 @@ arguments! {
         /// If false, do not verify TLS certificates when a package is given as a URL (insecure).
         validate_certs: bool = true,
         /// Accepted but ignored, as in Ansible: `repoquery` is part of dnf.
-        install_repoquery: bool = true,
+        install_repoquery: bool = true => NoEffect,
         /// The version of dnf that the task expects: `auto`, `dnf4` or `dnf5`. The host's `dnf`
         /// command always runs, with a warning if it is another version.
         backend as "use_backend": Option<String>,
@@ -78,7 +78,7 @@ arguments! {
         /// An alternative configuration file.
         conf_file: Option<String>,
         /// Accepted but ignored, as in Ansible: dnf waits indefinitely for its lock.
-        lock_timeout: u64 = 30,
+        lock_timeout: u64 = 30 => NoEffect,
     }
 }
 

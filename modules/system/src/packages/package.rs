@@ -59,7 +59,7 @@ pub const MODULE: Module = Module {
 
 /// What the core needs to know about the module.
 pub const MODULE_TRAITS: ModuleTraits =
-    host::module_traits![installs_packages, resolves_packages_ahead];
+    host::module_traits![installs_packages, original_is_action, resolves_packages_ahead];
 
 /// Returns the union of all package manager modules' arguments.
 fn declared_arguments() -> &'static [Argument] {

@@ -64,9 +64,9 @@ arguments! {
         /// If true, install packages even if they overwrite other packages' files.
         replacefiles: bool = false,
         /// Accepted but ignored: zypper always runs in quiet mode.
-        quiet: bool = true,
+        quiet: bool = true => NoEffect,
         /// Accepted but ignored: a failure always shows the last lines of zypper's output.
-        simple_errors: bool = false,
+        simple_errors: bool = false => NoEffect,
     }
 }
 

@@ -43,6 +43,7 @@ arguments! {
 module! {
     name: "sefcontext", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["semanage"]],
     resources: |task| task.resources(Kind::SelinuxFileContext, "{target} ({ftype=a})"),
     doc: "Manages SELinux file context rules with `semanage`. Existing files keep their context \
           until `restorecon` or another task relabels them.",

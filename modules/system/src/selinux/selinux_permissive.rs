@@ -22,6 +22,7 @@ arguments! {
 
 module! {
     name: "selinux_permissive", collection: "community.general", aliases: [], effects: Local,
+    traits: [client_programs = &["semanage"]],
     resources: |task| task.resources(Kind::SelinuxDomain, "{domain}").updated(),
     doc: "Makes an SELinux domain permissive or enforcing with `semanage`. The module is tested \
           against sample `semanage` output, not on a host with SELinux.",

@@ -34,6 +34,7 @@ arguments! {
 module! {
     name: "seport", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
+    traits: [client_programs = &["semanage"]],
     resources: |task| task.resources(Kind::SelinuxPort, "{proto}/{ports}"),
     doc: "Manages the SELinux types of ports with `semanage`. Ports that the policy defines can \
           be changed but not removed.",

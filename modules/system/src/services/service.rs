@@ -54,7 +54,7 @@ pub const MODULE: Module = Module {
 
 /// What the core needs to know about the module.
 pub const MODULE_TRAITS: ModuleTraits =
-    host::module_traits![controls_systemd_units, manages_service];
+    host::module_traits![controls_systemd_units, manages_service, original_is_action];
 
 /// Returns this module's arguments, followed by those that only `systemd` has.
 fn declared_arguments() -> &'static [Argument] {

@@ -25,7 +25,7 @@ arguments! {
         /// Arguments for the script.
         arguments ["args"]: Option<String>,
         /// Accepted but ignored: the script's processes are always detached from the connection.
-        daemonize: bool = false,
+        daemonize: bool = false => NoEffect,
     }
 }
 

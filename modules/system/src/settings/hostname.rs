@@ -21,7 +21,7 @@ arguments! {
         /// Hostname to set.
         name: String,
         /// Ignored. The module always sets `/etc/hostname` and the kernel's hostname.
-        strategy as "use": Option<Strategy>,
+        strategy as "use": Option<Strategy> => Ignored,
     }
 }
 

@@ -29,7 +29,7 @@ arguments! {
         state: State = State::Present,
         /// Path of the sysctl file. If it is `/etc/sysctl.conf` and the host reads only
         /// `/etc/sysctl.d` at boot, a symlink to it is created there.
-        sysctl_file: String = DEFAULT_FILE.to_string(),
+        sysctl_file: String = "/etc/sysctl.conf".into(),
         /// Set the value in the running kernel even if `reload` is false.
         sysctl_set: bool = false,
         /// Apply all of the file's values to the running kernel if the file changed, or if the

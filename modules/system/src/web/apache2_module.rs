@@ -20,7 +20,7 @@ arguments! {
         /// Allow disabling modules that Debian marks as essential.
         force: bool = false,
         /// Ignored. The module is detected in the configuration by `name`.
-        identifier: Option<String>,
+        identifier: Option<String> => NoEffect,
         /// Continue if Apache's configuration check fails, as it does while switching between MPM
         /// modules (`mpm_…`).
         ignore_configcheck: bool = false,

@@ -51,15 +51,15 @@ contract::arguments! {
         http_agent: String = "ansible-httpget".to_string(),
         /// Must be an existing directory, but is otherwise ignored. Downloads are not staged on
         /// disk.
-        tmp_dest: Option<PathBuf>,
+        tmp_dest: Option<PathBuf> => NoEffect,
         /// Decompress a response that was compressed only for transfer.
         decompress: bool = true,
         /// Ignored. The built-in TLS client uses its own cipher suites.
-        ciphers: Option<Vec<String>>,
+        ciphers: Option<Vec<String>> => Ignored,
         /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
         use_netrc: bool = true,
         /// Ignored. Kerberos is not supported.
-        use_gssapi: bool = false,
+        use_gssapi: bool = false => Ignored,
         /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
         /// another host, or from `https` to `http`.
         unredirected_headers: Vec<String> = Vec::new(),

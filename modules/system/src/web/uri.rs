@@ -81,11 +81,11 @@ contract::arguments! {
         /// Decompress a compressed response.
         decompress: bool = true,
         /// Ignored. The built-in TLS client uses its own cipher suites.
-        ciphers: Option<Vec<String>>,
+        ciphers: Option<Vec<String>> => Ignored,
         /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
         use_netrc: bool = true,
         /// Ignored. Kerberos is not supported.
-        use_gssapi: bool = false,
+        use_gssapi: bool = false => Ignored,
         /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
         /// another host, or from `https` to `http`.
         unredirected_headers: Vec<String> = Vec::new(),
@@ -102,6 +102,7 @@ contract::arguments! {
 contract::module! {
     name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
     traits: [
+        action_arguments = &[("src", None), ("body_format", Some("form-multipart"))],
         declares_nothing,
         is_health_check,
         only_runs_program,

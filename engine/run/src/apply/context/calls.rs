@@ -11,6 +11,7 @@ use language::diagnostic::Kind as ErrorKind;
 use language::unstable::url_passwords;
 use plan::calls::{Call, CallLog, Caller, Doubt, Grant};
 use plan::event::{Changed, Status};
+use playbook::library::originals::{BuiltinCall, Choice};
 use playbook::{controller_actions, short_name};
 use protocol::change::{Action, Change};
 use protocol::model::format1::{is_unknown, minimum_version, read_name_pattern};
@@ -45,6 +46,11 @@ fn with_tracked<T>(access: impl FnOnce(&mut Tracked) -> T) -> Option<T> {
 /// Returns the call of the current attempt, if it is tracked.
 pub(crate) fn current() -> Option<Call> {
     with_tracked(|tracked| tracked.call.clone()).flatten()
+}
+
+/// Returns true if the current call is tracked, and runs the original of a built-in module.
+pub(crate) fn is_original() -> bool {
+    with_tracked(|tracked| tracked.call.as_ref().is_some_and(Call::is_original)) == Some(true)
 }
 
 /// Adds details to the call of the current attempt, if it is tracked.
@@ -120,7 +126,9 @@ impl TaskContext<'_> {
     /// that is not built in.
     pub(crate) fn runs_program(&self) -> bool {
         let module = short_name(&self.task.action.module);
-        controller_actions::traits(module).takes_command_line || !is_built_in(module)
+        controller_actions::traits(module).takes_command_line
+            || !is_built_in(module)
+            || is_original()
     }
 
     /// Starts tracking a call with these arguments, if the run records calls or is held to them.
@@ -173,12 +181,21 @@ impl TaskContext<'_> {
         with_tracked(|tracked| (tracked.call, tracked.environment) = (Some(call), environment));
     }
 
+    /// Marks the current call, which the plan does not make, if it would run an original.
+    pub(crate) fn predict_implementation(&self, args: &Map) {
+        let call = BuiltinCall::new(&self.task.action.module, args, &self.task.path);
+        if matches!(call.map(BuiltinCall::choose), Some(Choice::Original(_))) {
+            update(Call::mark_original);
+        }
+    }
+
     /// Records the calls of a finished task in the plan.
     pub(crate) fn record_calls(&self, outcome: &TaskOutcome) {
         let Some(log) = self.call_log() else { return };
+        let has_original = outcome.calls.iter().any(|planned| planned.call.is_original());
         let mark_disturbed = || {
             // Most applies never reach a `rescue`.
-            let is_program = self.runs_program()
+            let is_program = (self.runs_program() || has_original)
                 && !outcome.changes.is_empty()
                 && self
                     .inherited
@@ -205,7 +222,7 @@ impl TaskContext<'_> {
             let may_converge = !outcome.is_failure()
                 && machines.any(|machine| log.grants_declared_state(machine))
                 && call.is_known_except(&OPEN_ARGUMENTS);
-            if !(*shows_arguments || may_converge || *has_effects) {
+            if !(*shows_arguments || may_converge || *has_effects || has_original) {
                 continue;
             }
             log.record_target(Caller::of(&self.task_info), self.host, call);

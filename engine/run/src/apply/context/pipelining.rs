@@ -183,6 +183,13 @@ impl TaskContext<'_> {
         }
     }
 
+    /// Keeps the next step waiting until the task has finished, because its effects have turned out
+    /// to be unpredictable.
+    pub(crate) fn hold_next_step(&self) {
+        // This item is never sent.
+        self.items_to_send.fetch_add(1, Ordering::Relaxed);
+    }
+
     /// Returns the effects that a loop item must expect from the previous item while that is still
     /// running.
     pub(crate) fn effects_between_items(&self) -> ExpectedEffects {

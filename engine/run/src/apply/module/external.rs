@@ -57,14 +57,15 @@ fn argument_style(source: &[u8]) -> &'static str {
     }
 }
 
-/// Runs the module at `path` on the task's host.
-pub(crate) async fn run(
+/// Returns the arguments with which the `foreign` module runs the module at `path`, and the library
+/// that is sent with it.
+pub(crate) fn build_call(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     name: &str,
     path: &Path,
     args: Map,
-) -> Result<ActionResult> {
+) -> Result<(Map, Option<CoreLibrary>)> {
     let source = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
     let style = argument_style(&source);
     let name = library::unprefixed_name(name);
@@ -111,6 +112,18 @@ pub(crate) async fn run(
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
+    Ok((call, core))
+}
+
+/// Runs the module at `path` on the task's host.
+pub(crate) async fn run(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    name: &str,
+    path: &Path,
+    args: Map,
+) -> Result<ActionResult> {
+    let (call, core) = build_call(ctx, scope, name, path, args)?;
     let planned_call = ctx.run.mode.predicts_apply().then(|| self::call_as_change(&call));
     let mut result = run_module(ctx, scope, "foreign", call).await?;
     register_secrets(ctx, &mut result);

@@ -149,7 +149,10 @@ fn is_withheld(
         Some(shows_content) => !shows_content,
         None => is_private_content,
     };
-    let is_withheld = is_withheld || !is_built_in || traits.withheld_arguments.contains(&name);
+    let is_withheld = is_withheld
+        || !is_built_in
+        || calls::is_original()
+        || traits.withheld_arguments.contains(&name);
     if is_withheld {
         calls::update(plan::calls::Call::mark_secret);
     }

@@ -141,6 +141,7 @@ impl TaskContext<'_> {
             // A simulation has recorded the call with its content.
             if calls::current().is_none() {
                 self.begin_call(scope, module, &args);
+                self.predict_implementation(&args);
                 content::mark_unknown_in_call(module);
             }
             let changes = vec![placeholder::change(self, scope, module, &args)];

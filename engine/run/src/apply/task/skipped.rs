@@ -96,6 +96,7 @@ impl TaskContext<'_> {
         let mut args = with_secrets_marked(module, args, scope.hidden);
         self.run.host_secrets.mark_known_secrets(self.host, &mut args);
         self.begin_call(scope, module, &args);
+        self.predict_implementation(&args);
         content::mark_unknown_in_call(module);
         if self.runs_program() {
             self.list_skipped_program(scope, placeholder::change(self, scope, module, &args));

@@ -29,6 +29,7 @@ piped! { certificate::Args, Own }
 
 module! {
     name: "x509_certificate_pipe", collection: "community.crypto", aliases: [], effects: Local,
+    traits: [client_programs = &["openssl"]],
     doc: "Generates a certificate that is self-signed or signed by a CA on the host, and returns \
           it as `certificate`. The task reports a change unless `content` is a certificate \
           that differs from a new one only in its serial number and validity period.",

@@ -18,6 +18,7 @@ piped! { csr::Args, Own }
 
 module! {
     name: "openssl_csr_pipe", collection: "community.crypto", aliases: [], effects: Local,
+    traits: [client_programs = &["openssl"]],
     doc: "Generates a certificate signing request with the host's `openssl` and returns it as \
           `csr`. The task reports a change unless `content` is a matching CSR.",
     examples: [r#"{"privatekey_path": "/scratch/none.pem", "common_name": "www.example.org"}"#],

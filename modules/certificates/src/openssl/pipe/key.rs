@@ -28,6 +28,7 @@ piped! { key::Args, Own }
 
 module! {
     name: "openssl_privatekey_pipe", collection: "community.crypto", aliases: [], effects: Controller,
+    traits: [original_is_action],
     doc: "Generates a private key with the controller's `openssl` and returns it as `privatekey`, \
           for example to store it in a secrets vault. The key is redacted in all output. The task \
           reports a change unless `content` is a matching key.",

@@ -21,12 +21,13 @@ arguments! {
         /// Content of the certificate, instead of `certificate_path`.
         certificate_content: Option<String>,
         /// Ignored. The host's `openssl` is always used.
-        select_crypto_backend: String = "auto".to_string(),
+        select_crypto_backend: String = "auto".to_string() => NoEffect,
     }
 }
 
 module! {
     name: "openssl_signature_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
+    traits: [client_programs = &["openssl"]],
     doc: "Verifies a signature from `openssl_signature` against a certificate's public key, and \
           returns the result as `valid`.",
     examples: [r#"{"path": "/etc/hosts", "certificate_path": "/etc/ssl/www.crt", "signature": "AA=="}"#],

@@ -83,7 +83,7 @@ arguments! {
         cleanup: bool = false,
         /// Ignored. With `detach: false`, the container's output is always returned as
         /// `container.Output`.
-        output_logs: bool = false,
+        output_logs: bool = false => NoEffect,
         /// Pause the container's processes.
         paused: Option<bool>,
         /// Command to run, as a string or a list.
@@ -421,7 +421,8 @@ module! {
     doc: "Manages Docker containers through the Docker Engine API. Every option that the task \
           sets is compared with the container. Differences are applied in place if Docker allows \
           it; otherwise the container is recreated. With `pull: always`, the registry is queried \
-          first, so a plan shows whether the image would be pulled.",
+          first, so a plan shows whether the image would be pulled. Unlike in Ansible, a \
+          recreated container inherits the old one's networks and anonymous volumes.",
     examples: [
         r#"{"name": "web", "image": "nginx:1.27", "published_ports": ["8080:80"], "restart_policy": "unless-stopped", "env": {"TZ": "UTC"}, "volumes": ["/srv/web:/usr/share/nginx/html:ro"]}"#,
         r#"{"name": "db", "image": "postgres:16", "networks": [{"name": "back", "aliases": ["store"]}], "memory": "512M", "healthcheck": {"test": ["CMD", "pg_isready"], "interval": "10s"}, "state": "healthy"}"#,

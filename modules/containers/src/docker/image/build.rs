@@ -44,13 +44,13 @@ arguments! {
         /// Whether to rebuild an image that already exists.
         rebuild: Rebuild = Rebuild::Never,
         /// Not supported: build secrets require the Docker CLI.
-        secrets: Option<Vec<Value>>,
+        secrets: Option<Vec<Value>> => Rejected,
         /// Not supported: the image is always stored in the Docker daemon.
-        outputs: Option<Vec<Value>>,
+        outputs: Option<Vec<Value>> => Rejected,
         /// Not supported: contexts are a feature of the Docker CLI. Use `docker_host`.
-        cli_context: Option<String>,
+        cli_context: Option<String> => Rejected,
         /// Ignored. The Docker CLI is not used.
-        docker_cli: Option<PathBuf>,
+        docker_cli: Option<PathBuf> => NoEffect,
     } with docker connection
 }
 

@@ -412,9 +412,10 @@ pub fn handle_ledger_request(
         Operation::PruneTask(undo) => {
             Ok(log.undo_version1_task(host, modules, request, undo).into())
         }
-        Operation::RunModule | Operation::JournalOnly | Operation::InjectDrift(_) => {
-            Err("the request is not about the ledger".to_owned())
-        }
+        Operation::RunModule
+        | Operation::Inspect(_)
+        | Operation::JournalOnly
+        | Operation::InjectDrift(_) => Err("the request is not about the ledger".to_owned()),
     };
     result.unwrap_or_else(|why| {
         let status = Status::Failed(Failure::new(why));

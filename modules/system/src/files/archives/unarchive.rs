@@ -48,7 +48,7 @@ contract::arguments! {
         /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
         /// Accepted but ignored: archives are read whole.
-        io_buffer_size: u64 = 65536,
+        io_buffer_size: u64 = 65536 => NoEffect,
         /// If true, decrypt a Vault-encrypted `src`.
         decrypt: bool = true,
         /// The SHA-256 of the archive. Set by `engine`.

@@ -1,7 +1,7 @@
 //! The `homebrew_cask` module: manages macOS applications with Homebrew.
 
 use super::formula::as_long_option;
-use super::{Brew, DesiredState, INSTALL_DIRS, Options, build_outcome};
+use super::{Brew, DesiredState, Options, build_outcome};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -31,7 +31,7 @@ arguments! {
         /// If true, also upgrade casks that update themselves.
         greedy: bool = false,
         /// The directories to search for `brew` before the task's `PATH`.
-        path: String = INSTALL_DIRS.to_string(),
+        path: String = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin".into(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The `homebrew` module: manages Homebrew formulae.
 
-use super::{Brew, DesiredState, INSTALL_DIRS, Options, build_outcome};
+use super::{Brew, DesiredState, Options, build_outcome};
 use contract::{arguments, module};
 use host::Host;
 use protocol::choices;
@@ -29,9 +29,9 @@ arguments! {
         /// Options for `brew upgrade`.
         upgrade_options: Vec<String> = Vec::new(),
         /// Accepted but ignored: names always refer to formulae, even if a cask has the same name.
-        force_formula: bool = false,
+        force_formula: bool = false => NoEffect,
         /// The directories to search for `brew` before the task's `PATH`.
-        path: String = INSTALL_DIRS.to_string(),
+        path: String = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin".into(),
     }
 }
 

@@ -10,10 +10,6 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// Where Homebrew installs `brew` on Intel Macs, on Apple silicon and on Linux
-/// (docs.brew.sh/Installation).
-const INSTALL_DIRS: &str = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin";
-
 /// The `brew` executable on a host.
 struct Brew {
     program: String,

@@ -1,6 +1,6 @@
 //! The `homebrew_tap` module: manages Homebrew taps.
 
-use super::{Brew, INSTALL_DIRS};
+use super::Brew;
 use contract::{arguments, module};
 use host::Host;
 use host::system::settings::Setting;
@@ -19,7 +19,7 @@ arguments! {
         /// Whether the taps should be added or removed.
         state: State = State::Present,
         /// The directories to search for `brew` before the task's `PATH`.
-        path: String = INSTALL_DIRS.to_string(),
+        path: String = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin".into(),
     }
 }
 

@@ -33,9 +33,9 @@ arguments! {
         /// The maximum delay between retries, in seconds.
         update_cache_retry_max_delay: u64 = 12,
         /// Accepted but ignored: certificates are always verified when a PPA's key is downloaded.
-        validate_certs: bool = true,
+        validate_certs: bool = true => Ignored,
         /// Accepted but ignored: no Python libraries are needed.
-        install_python_apt: bool = true,
+        install_python_apt: bool = true => NoEffect,
     }
 }
 

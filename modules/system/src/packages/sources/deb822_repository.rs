@@ -64,7 +64,7 @@ arguments! {
         /// The permissions of the sources file.
         mode: Mode = Mode::Bits(0o644),
         /// Accepted but ignored: no Python libraries are needed.
-        install_python_debian: bool = false,
+        install_python_debian: bool = false => NoEffect,
     }
 }
 

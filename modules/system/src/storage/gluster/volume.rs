@@ -29,7 +29,7 @@ arguments! {
         /// Number of replicas that are arbiters, which only take part in the quorum.
         arbiters: Option<u64>,
         /// Not supported: GlusterFS no longer has striped volumes.
-        stripes: Option<u64>,
+        stripes: Option<u64> => Rejected,
         /// Number of bricks that each file is dispersed over.
         disperses: Option<u64>,
         /// Number of dispersed bricks that can be lost without losing data.

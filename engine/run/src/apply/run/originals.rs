@@ -1,0 +1,13 @@
+//! What a run remembers about its choices between built-in modules and their originals.
+
+use std::collections::HashSet;
+use std::sync::Mutex;
+
+#[derive(Default)]
+pub(crate) struct OriginalsState {
+    /// The hosts and the client programs that they have. A missing program is looked for again,
+    /// because any task may install it.
+    pub(crate) found_programs: Mutex<HashSet<(String, &'static str)>>,
+    /// The warnings that have been reported.
+    pub(crate) warnings: Mutex<HashSet<String>>,
+}
