@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn bcrypt_hashes_are_created_and_verified() {
         // The result of crypt(3).
-        let known = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW";
+        let known = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
         assert_eq!(bcrypt_hash::verify("U*U", known), Some(true));
         assert_eq!(bcrypt_hash::verify("U*V", known), Some(false));
         let mut harness = ModuleHarness::new();
