@@ -233,3 +233,24 @@ fn a_playbook_that_crashes_the_evaluation_blocks_no_other() {
     assert!(output.contains("`large.yaml` ends the evaluation"), "{output}");
     assert!(output.contains("gid 1 -> 2") && !output.contains("no changes"), "{output}");
 }
+
+#[test]
+fn variables_of_other_hosts_are_traced_through_lists_and_inventories() {
+    for (peers, alias, expression) in [
+        ("groups.web | map('extract', hostvars) | list", "none", "peers[0].zone"),
+        ("[]", "{{ zone }}", "hostvars['web-1'].alias"),
+    ] {
+        let project = repository(&[
+            (
+                "site.yaml",
+                &playbook(&format!(" [group: {{name: shop, gid: \"{{{{ {expression} }}}}\"}}]")),
+            ),
+            ("group_vars/db.yaml", &format!("peers: \"{{{{ {peers} }}}}\"\n")),
+            ("host_vars/web-1.yaml", "zone: 1\n"),
+        ]);
+        edit(&project, "hosts.yaml", "vars: {", &format!("vars: {{alias: '{alias}', "));
+        commit(&project);
+        edit(&project, "host_vars/web-1.yaml", "1", "2");
+        assert_eq!(discovered_changes(&project), ["db-1 update group shop; gid: 1 -> 2"]);
+    }
+}

@@ -96,12 +96,7 @@ impl<'a> Tracer<'a> {
             Item::Named(Reference::Variable(name)) => {
                 name.starts_with("ansible_") || name.starts_with("engine_")
             }
-            Item::File(path) => {
-                super::inventories::has_inventory_name(path)
-                    && self.index.role_of(path).is_none()
-                    && !self.index.playbooks.contains_key(path)
-                    && !layout::is_below(path, &["files", "templates", "tasks"])
-            }
+            Item::File(path) => self.may_be_inventory(path),
             _ => false,
         };
         let mut playbooks = &self.index.playbooks_using(readers.iter().cloned()) | &self.opaque;
@@ -128,8 +123,11 @@ impl<'a> Tracer<'a> {
 
     /// Returns the playbooks in which one host may read these variables of another.
     pub(super) fn across_hosts(&self, names: &[String]) -> Playbooks<'a> {
-        let readers =
-            self.readers(names).into_iter().filter(|item| self.other_host_readers.contains(item));
+        let readers = self.readers(names);
+        if files(&readers).any(|path| self.may_be_inventory(path)) {
+            return self.index.playbooks_using(self.other_host_readers.iter().cloned());
+        }
+        let readers = readers.into_iter().filter(|item| self.other_host_readers.contains(item));
         &self.index.playbooks_using(readers) | &self.opaque_across_hosts
     }
 
@@ -142,6 +140,13 @@ impl<'a> Tracer<'a> {
                 _ => None,
             });
         VariableNote { dependents: dependents.collect(), has_readers }
+    }
+
+    fn may_be_inventory(&self, path: &'a Path) -> bool {
+        super::inventories::has_inventory_name(path)
+            && self.index.role_of(path).is_none()
+            && !self.index.playbooks.contains_key(path)
+            && !layout::is_below(path, &["files", "templates", "tasks"])
     }
 
     fn readers(&self, names: &[String]) -> HashSet<Item<'a>> {

@@ -157,7 +157,7 @@ fn scan_expression(text: &str, found: &mut References) {
             "vars" | "varnames" if !rest.starts_with(['/', '.']) => {
                 _ = found.insert(Reference::AnyVariable)
             }
-            "hostvars" => scan_hostvars(rest, found),
+            "hostvars" => scan_hostvars(&text[..offset - piece.len()], rest, found),
             _ => _ = found.insert(Reference::Variable(word.to_owned())),
         }
     }
@@ -166,8 +166,8 @@ fn scan_expression(text: &str, found: &mut References) {
     }
 }
 
-/// Adds the references of a use of `hostvars`, which `rest` follows.
-fn scan_hostvars(rest: &str, found: &mut References) {
+/// Adds the references of a use of `hostvars`, which is between `before` and `rest`.
+fn scan_hostvars(before: &str, rest: &str, found: &mut References) {
     if !rest.starts_with("[inventory_hostname]") {
         found.insert(Reference::OtherHosts);
         let is_fact = |rest: &str| {
@@ -190,7 +190,15 @@ fn scan_hostvars(rest: &str, found: &mut References) {
         Some(&inner[end + 1..])
     });
     match host_end {
-        None => _ = found.insert(Reference::Group(None)),
+        None => {
+            found.insert(Reference::Group(None));
+            // Unless it only yields host names or an extracted variable, any variable may be read later.
+            let lists_hosts =
+                before.trim_end().ends_with(" in") && !rest.trim_start().starts_with(['.', '|']);
+            let extracts = rest.starts_with(',')
+                && rest.trim_start_matches([',', ' ', '[']).starts_with(['"', '\'']);
+            found.extend((!lists_hosts && !extracts).then_some(Reference::AnyVariable));
+        }
         // Computed names that start like this are facts.
         Some(key)
             if literal_key(key).is_some()
