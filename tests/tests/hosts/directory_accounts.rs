@@ -77,6 +77,7 @@ fn the_lockout_guard_protects_a_directory_login() {
         "file: {path: ~ann/.ssh/authorized_keys, state: absent}",
         "shell: echo >/home/corp/ann/.ssh/authorized_keys",
         "replace: {path: /etc/nsswitch.conf, regexp: ' sss'}",
+        "command: sed -i s/sss// /etc/nsswitch.conf",
     ] {
         let run = host.engine(APPLY, &format!("- {task}"));
         assert!(run.err.contains("rolled back"), "{task}: {}{}", run.out, run.err);

@@ -70,7 +70,7 @@ fn sudo_logs_module_calls_but_no_secrets() {
 #[test]
 #[ignore = "needs test hosts"]
 fn python_is_discovered_once_unless_variables_choose_it() {
-    let host = HostFixture::new(&[]);
+    let host = HostFixture::new(&["python3"]);
     std::fs::create_dir(host.path().join("library")).unwrap();
     let module = "#!/usr/bin/python\nimport sys\nfrom ansible.module_utils.basic import AnsibleModule\n\
                   AnsibleModule({}).exit_json(python=sys.executable)\n";

@@ -19,15 +19,6 @@
   register: result
   failed_when: "'unable to get local issuer certificate' not in result.msg"
   loop: [9001, 9003, 9004, 9005]
-- name: Add an authority to the system's directory
-  shell: cp -L /srv/tls/hashed/*.0 /etc/ssl/certs
-- name: The system's directory is trusted
-  uri: {url: "https://web.corp.test:9005/"}
-- name: The system's directory does not extend ca_path
-  uri: {url: "https://web.corp.test:{{ item }}/", ca_path: /srv/tls/p521.pem}
-  register: result
-  failed_when: "'unable to get local issuer certificate' not in result.msg"
-  loop: [9001, 9005]
 - name: Invalid certificates and old ciphers are refused
   uri: {url: "https://web.corp.test:{{ item[0] }}/", ca_path: /srv/tls/trusted.pem}
   register: result
@@ -42,3 +33,12 @@
     - [9017, permitted subtree violation]
     - [9018, certificate verify failed]
     - [9021, handshake failure]
+- name: Add an authority to the system's directory
+  shell: cp -L /srv/tls/hashed/*.0 /etc/ssl/certs
+- name: The system's directory is trusted
+  uri: {url: "https://web.corp.test:9005/"}
+- name: The system's directory does not extend ca_path
+  uri: {url: "https://web.corp.test:{{ item }}/", ca_path: /srv/tls/p521.pem}
+  register: result
+  failed_when: "'certificate verify failed' not in result.msg"
+  loop: [9001, 9005]

@@ -28,6 +28,10 @@ pub(super) fn unidentified_login() -> Option<&'static String> {
     find_login()?.as_ref().err()
 }
 
+pub(super) fn has_directory_login() -> bool {
+    controller_login().is_some_and(|login| login.is_directory_user)
+}
+
 /// Finds the login once, from the ancestor processes.
 fn find_login() -> Option<&'static Result<Login, String>> {
     static LOGIN: OnceLock<Option<Result<Login, String>>> = OnceLock::new();

@@ -1,7 +1,7 @@
 //! Identifies the changes that affect login access: those to sshd, accounts, `sudo`, the network
 //! and firewalls.
 
-use super::login::{Login, controller_login};
+use super::login::{Login, controller_login, has_directory_login};
 use crate::firewall::Backend;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
@@ -62,10 +62,6 @@ const DIRECTORY_PATHS: &[&str] = &[
     "/etc/sssd",
     "/var/lib/extrausers",
 ];
-
-fn has_directory_login() -> bool {
-    controller_login().is_some_and(|login| login.is_directory_user)
-}
 
 fn guarded_paths() -> impl Iterator<Item = &'static str> {
     let directory_paths = if has_directory_login() { DIRECTORY_PATHS } else { &[] };

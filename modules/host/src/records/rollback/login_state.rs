@@ -1,6 +1,7 @@
 //! Snapshots of everything that affects login access, compared before and after commands whose
 //! effects are unknown.
 
+use super::login::has_directory_login;
 use super::restore_commands::{RollbackPhase, RollbackStep, read_label, restore_label};
 use crate::Host;
 use crate::command::quoted;
@@ -130,6 +131,7 @@ impl LoginState {
             .chain(LOGIN_DIRECTORIES.iter().flat_map(entries_of))
             .chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
         let all = all.chain([ssh.clone(), target.home.to_path_buf(), target.shell.to_path_buf()]);
+        let all = all.chain(has_directory_login().then(|| PathBuf::from("/etc/nsswitch.conf")));
         let entry = |path: PathBuf| {
             let meta = fs::metadata(&path).ok()?;
             let entry = PathSnapshot::read(&path, &meta, last.paths.get(&path));
