@@ -1575,3 +1575,17 @@
 - module: "community.general.xml"
   keys: ["host"]
   reason: engine preserves content outside the root element, including the final newline and a declaration that matches the output.
+- module: "*"
+  keys: ["*.ansible_parsed"]
+  only: ansible
+  reason: ansible-core's internal marker that a module printed valid JSON.
+- module: dnf
+  table: kind-dnf
+  case: 10
+  keys: ["second.results*"]
+  reason: ansible-core lists a module as upgraded even if nothing changed.
+- module: dnf
+  table: kind-dnf
+  case: 12
+  keys: ["*.results*"]
+  reason: ansible-core also lists groups, whether or not it installed any of their packages.
