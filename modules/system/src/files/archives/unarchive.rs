@@ -14,7 +14,7 @@ use host::unstable::Creation;
 use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -129,6 +129,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             existing_directories.insert(member.path.clone());
         }
     }
+    let top_directories = unlisted_top_directories(&members);
     for member in members {
         if member.kind == Kind::Directory
             && !is_zip
@@ -144,6 +145,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         || args.group.is_some()
         || args.mode.is_some()
         || host.declares_context();
+    for name in top_directories.iter().filter(|_| has_attributes) {
+        let path = args.dest.join(name);
+        if host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory) {
+            host.files().converge(&path, &args.desired())?;
+        }
+    }
     if includes_dest && has_attributes {
         host.files().converge(&args.dest, &args.desired())?;
     }
@@ -153,6 +160,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("src", archive_name);
     let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
     host.with_path_info(&args.dest, outcome)
+}
+
+/// Returns the top-level directories that contain members without being members. As in Ansible,
+/// they get the task's attributes too.
+fn unlisted_top_directories(members: &[Member]) -> BTreeSet<PathBuf> {
+    let mut directories: BTreeSet<PathBuf> =
+        members.iter().filter_map(|member| member.path.iter().next()).map(PathBuf::from).collect();
+    for member in members {
+        directories.remove(&member.path);
+    }
+    directories
 }
 
 /// Returns the archive's name for messages and results.
@@ -409,6 +427,9 @@ mod tests {
         harness
             .assert_converges(&MODULE, json!({"src": "a.tar", "_blob": blob, "dest": "/scratch"}));
         assert_eq!(harness.tree(), ["a/ 755", "a/b/ 755", "a/b/c 640 hi"]);
+        let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "mode": "go="});
+        harness.assert_converges(&MODULE, args);
+        assert_eq!(harness.tree(), ["a/ 700", "a/b/ 755", "a/b/c 600 hi"]);
     }
 
     #[test]
