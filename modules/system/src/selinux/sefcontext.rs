@@ -1,5 +1,5 @@
 //! The `sefcontext` module: manages SELinux file context rules. It is tested against listings based
-//! on the `semanage` manual, since no test host has SELinux.
+//! on the `semanage` manual.
 
 use contract::{arguments, module};
 use host::system::settings::Setting;

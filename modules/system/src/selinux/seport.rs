@@ -1,5 +1,5 @@
 //! The `seport` module: manages SELinux port types. It is tested against a listing based on the
-//! `semanage` manual, since no test host has SELinux.
+//! `semanage` manual.
 
 use contract::{arguments, module};
 use host::system::settings::Setting;

@@ -9,3 +9,5 @@ tar -C /opt -cf /opt/release.tar release
 cp /usr/sbin/nginx /opt/nginx
 echo >>/opt/nginx
 sed -i 's|/var/www/html|/srv/site|' /etc/nginx/sites-available/default
+# Under emulation, these take most of a login's time.
+sed -i '/pam_systemd\|pam_motd/d' /etc/pam.d/common-session /etc/pam.d/sshd
