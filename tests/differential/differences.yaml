@@ -417,7 +417,7 @@
   only: ansible
   reason: The output of useradd, usermod and userdel.
 - module: "user"
-  keys: ["check.comment", "check.home", "check.shell"]
+  keys: ["check.comment", "check.groups", "check.home", "check.shell"]
   reason: A plan reports the user's future state; ansible-core's check mode reports the current state.
 - module: "user"
   keys: ["*.ssh_fingerprint", "*.ssh_public_key"]
@@ -1589,3 +1589,22 @@
   case: 12
   keys: ["*.results*"]
   reason: ansible-core also lists groups, whether or not it installed any of their packages.
+- module: ansible.posix.firewalld
+  table: kind-firewalld
+  case: 5
+  keys: ["*.warnings.0"]
+  reason: engine warns that the task has no effect.
+- module: apt_key
+  keys: ["*.before.*", "*.after.*"]
+  reason: engine lists primary keys by fingerprint, also if nothing changed; ansible-core lists the IDs of keys and subkeys.
+- module: apt_key
+  keys: ["*.failed", host]
+  fails: ansible
+  reason: "`apt-key add` fails on the hosts, which have only a part of GnuPG; engine writes the keyring itself."
+- module: apt_key
+  keys: ["*.id"]
+  failing: true
+  reason: A failed result does not repeat the arguments.
+- module: apt_key
+  keys: ["after.* /root/.gnupg*"]
+  reason: ansible-core runs gpg, which creates its home directory.

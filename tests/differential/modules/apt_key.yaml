@@ -2,7 +2,7 @@ once: |
   export GNUPGHOME=/root/gpg; mkdir -p -m 700 $GNUPGHOME
   [ -s /root/files/key.asc ]
 before: |
-  rm -f /etc/apt/trusted.gpg /etc/apt/trusted.gpg.d/x.gpg
+  rm -f /etc/apt/trusted.gpg /etc/apt/trusted.gpg.d/x.gpg*
 look: |
   apt-key list 2>/dev/null | grep -A1 -B1 example; ls /etc/apt/trusted.gpg.d; true
 without: [etc/apt]
