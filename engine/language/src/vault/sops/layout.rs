@@ -131,9 +131,11 @@ fn format_string(text: &str) -> String {
         || [": ", " #"].iter().any(|part| text.contains(part));
     let is_other_type = || {
         let parsed = crate::yaml::parse(&Source::secret("", text.to_owned())).ok();
-        let value = parsed.and_then(|parsed| Some(parsed.nodes.first()?.raw_value().reveal_deep()));
-        !matches!(value, Some(Value::Str(parsed)) if *parsed == *text)
-            || ["y", "Y", "n", "N"].contains(&text)
+        let node = parsed.as_ref().and_then(|parsed| parsed.nodes.first());
+        node.is_none_or(|node| {
+            matches!(node.data(), crate::yaml::Data::Exact(_))
+                || node.raw_value().reveal().as_str() != Some(text)
+        }) || ["y", "Y", "n", "N"].contains(&text)
             || text.parse::<f64>().is_ok_and(f64::is_finite)
     };
     if text.contains(char::is_control) || !is_syntax && is_other_type() {
