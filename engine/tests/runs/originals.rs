@@ -165,7 +165,7 @@ fn a_switch_prunes_nothing_even_if_the_task_moves() {
         "site.yaml",
         "- {hosts: localhost, gather_facts: false, tasks: [import_tasks: moved.yaml]}",
     );
-    project.run_with(0, &apply, SELECTED);
+    assert!(project.run_with(2, &apply, SELECTED).contains("may still declare"));
     assert!(project.lines("a.ini").contains(&"b = c".to_owned()));
 }
 

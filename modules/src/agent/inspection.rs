@@ -17,6 +17,7 @@ pub(super) fn answer(
     timeout: Option<Duration>,
 ) -> Response {
     host.begin_module_run(false, request.environment.clone());
+    host.set_python_candidates(request.python_candidates.clone());
     host.secret = request.has_secrets;
     if let Some(timeout) = timeout {
         host.set_timeout(timeout);

@@ -9,7 +9,7 @@ pub(crate) mod environment;
 pub(crate) mod external;
 pub(crate) mod journal;
 pub(crate) mod placeholder;
-mod python_choice;
+pub(crate) mod python_choice;
 pub(crate) mod request;
 pub(crate) mod revert_after;
 pub(crate) mod rules;

@@ -78,7 +78,9 @@ fn keep_resources(ctx: &TaskContext<'_>, module: &Module, args: &Map) {
         .filter_map(|argument| protocol::arguments::find(&args, argument))
         .flat_map(|(_, value)| value.as_list().unwrap_or(std::slice::from_ref(value)));
     let named = protection::named_resources(module, &args).into_iter().map(|named| named.id.name);
-    let names = subjects.map(Value::to_string).chain(named);
+    // Only the host can name some resources, such as lines. The wildcard leaves the module's other
+    // resources undecided instead of dropped.
+    let names = subjects.map(Value::to_string).chain(named).chain(["*".to_owned()]);
     ctx.run.progress.update_declared(ctx.host, |tasks| {
         for name in names {
             let mut skipped = SkippedTask::default();

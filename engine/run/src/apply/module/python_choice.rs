@@ -6,7 +6,7 @@ use crate::vars::HostScope;
 use protocol::arguments::FromValue;
 
 /// Returns the interpreters for the agent to try in order; none if it should discover one.
-pub(super) fn python_candidates(
+pub(crate) fn python_candidates(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,

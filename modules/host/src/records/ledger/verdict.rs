@@ -26,15 +26,18 @@ pub enum Verdict {
 pub(super) struct Evidence<'a> {
     skipped: &'a SkippedTasks,
     /// The items that have run, by the `task_keys` of their task.
-    executed: HashMap<(&'a str, &'a str), Vec<&'a LoopItem>>,
+    executed: HashMap<(&'a str, &'a str, bool), Vec<&'a LoopItem>>,
 }
 
 /// Returns what identifies a task within its file: its definition, and its name or else its line.
-fn task_keys(task: &TaskRecord) -> impl Iterator<Item = (&str, &str)> {
+fn task_keys(task: &TaskRecord) -> impl Iterator<Item = (&str, &str, bool)> {
     // Earlier releases recorded the module as the name of such a task.
     let is_unnamed = task.source.is_unnamed || task.name == task.module;
     let label = if is_unnamed { &task.place } else { &task.name };
-    task.source.definition.iter().chain([label]).map(|key| (file_of(&task.place), key.as_str()))
+    // The original of a built-in module declares nothing, so its items replace no recorded ones.
+    let is_external = task.module == "foreign";
+    let keys = task.source.definition.iter().chain([label]);
+    keys.map(move |key| (file_of(&task.place), key.as_str(), is_external))
 }
 
 impl<'a> Evidence<'a> {

@@ -2,6 +2,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::environment::render_environment;
+use crate::apply::module::python_choice::python_candidates;
 use crate::apply::module::request::working_directory;
 use crate::apply::module::target::resolve_target;
 use crate::vars::HostScope;
@@ -38,6 +39,7 @@ pub(super) async fn inspect(
         directory: working_directory(ctx, &target),
         timeout_seconds: ctx.timeout(scope)?.map_or(0, |limit| limit.as_secs()),
         protection: ctx.run.protection(ctx.host, target.delegate.as_deref())?,
+        python_candidates: python_candidates(ctx, scope, &target),
         // Only the original knows which of its arguments are secret.
         has_secrets: true,
         ..Request::for_module(ctx.run.new_request_id(), module, args, mode, Permission::ReadOnly)
