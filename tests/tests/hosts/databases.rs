@@ -178,6 +178,8 @@ fn the_original_runs_if_the_client_is_missing() {
         .engine(&["apply", "--yes"], "- postgresql_db: {db: shop, state: absent}\n")
         .expect_exit(6);
     fixture.sh("test ! -e /srv/called");
+    let plan = fixture.engine(&["plan"], &task.repeat(2)).expect_exit(0).out;
+    assert!(!plan.contains("database shop"), "{plan}");
     fixture.engine(&["apply", "--yes"], task).expect_exit(0);
     fixture.sh("rm /srv/called && ln -s /bin/false /usr/local/bin/psql");
     fixture.engine(&["apply", "--yes"], task);

@@ -78,9 +78,15 @@ async fn fallback_for_client(
         return Ok(None);
     }
     wait_for_earlier_tasks(ctx, scope).await?;
+    if lock(&ctx.run.originals.missing_programs).contains(&key) {
+        return Ok(Some(original));
+    }
     let question = Inspection::FindProgram(programs.iter().map(ToString::to_string).collect());
     let answer = inspect(ctx, scope, question, call.module.name, &Map::default()).await?;
     if matches!(answer.status, Status::Failed(_)) {
+        if !ctx.run.mode.is_apply() {
+            lock(&ctx.run.originals.missing_programs).insert(key);
+        }
         return Ok(Some(original));
     }
     lock(&ctx.run.originals.found_programs).insert(key);
