@@ -44,6 +44,7 @@ impl Outcome {
         let (mut new_problems, mut old_problems, mut comparisons) =
             (IndexSet::new(), IndexSet::new(), Vec::new());
         let mut variables: IndexMap<_, Vec<String>> = IndexMap::new();
+        let mut commands: IndexMap<String, Vec<String>> = IndexMap::new();
         for mut scope in scopes {
             let [_, summary] = scope.summaries;
             let relative = |path: &Path| path.strip_prefix(checkout).unwrap_or(path).to_owned();
@@ -59,7 +60,9 @@ impl Outcome {
             old_problems.extend(scope.old_problems);
             causes.extend(scope.causes);
             review.settings.append(&mut scope.comparison.settings);
-            review.removed_commands.append(&mut scope.comparison.removed_commands);
+            for command in scope.comparison.removed_commands.drain(..) {
+                commands.entry(command.description).or_default().extend(command.hosts);
+            }
             for change in scope
                 .comparison
                 .variables
@@ -76,6 +79,11 @@ impl Outcome {
         review.variables.extend(variables.into_iter().map(|((name, before, after), hosts)| {
             review::VariableChange { name, before, after, hosts }
         }));
+        review.removed_commands.extend(
+            commands
+                .into_iter()
+                .map(|(description, hosts)| review::RemovedCommand { description, hosts }),
+        );
         review.new_problems = new_problems.difference(&old_problems).cloned().collect();
         review.old_problems = Vec::from_iter(old_problems);
         let mut inputs: IndexMap<String, IndexSet<String>> = IndexMap::new();

@@ -254,3 +254,12 @@ fn variables_of_other_hosts_are_traced_through_lists_and_inventories() {
         assert_eq!(discovered_changes(&project), ["db-1 update group shop; gid: 1 -> 2"]);
     }
 }
+
+#[test]
+fn a_removed_command_is_listed_once_for_all_environments() {
+    let (project, file) = (two_environments(), "ops/roles/base/tasks/main.yml");
+    project.write(file, "- command: migrate\n");
+    commit(&project);
+    project.write(file, "[]\n");
+    assert!(project.run(0, "diff").contains("1 command no longer run"));
+}
