@@ -17,6 +17,12 @@ pub use suggestion::{closest_match, is_single_typo};
 #[doc(hidden)]
 pub use crate::compat::arguments::*;
 
+/// What `arguments!` refers to, outside the public API.
+#[doc(hidden)]
+pub mod unstable {
+    pub use super::support::Support;
+}
+
 /// The declaration of one argument, as shown in the reference page and the schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Argument {

@@ -36,8 +36,8 @@ macro_rules! arguments {
     (@default $default:expr) => { Some($default) };
     (@text) => { None::<&'static str> };
     (@text $default:expr) => { Some::<&'static str>(stringify!($default)) };
-    (@support) => { $crate::unstable::Support::Implemented };
-    (@support $support:ident) => { $crate::unstable::Support::$support };
+    (@support) => { $crate::arguments::unstable::Support::Implemented };
+    (@support $support:ident) => { $crate::arguments::unstable::Support::$support };
     (@name $field:ident) => { stringify!($field) };
     (@name $field:ident $rename:literal) => { $rename };
     (@declared $(
