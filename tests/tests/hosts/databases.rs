@@ -26,8 +26,8 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
     assert_eq!(fixture.sh("mariadb -h127.0.0.1 -uadmin -pnew -Ne 'select 3'"), "3");
 
     // Column names keep their case.
-    fixture.sh("mariadb -e 'create database shop; create table shop.orders (dueDate date)'");
-    fixture.converge(&task("priv: 'shop.orders:SELECT(dueDate)'").replace("root", "clerk"));
+    fixture.sh("mariadb -e 'create database bank; create table bank.orders (dueDate date)'");
+    fixture.converge(&task("priv: 'bank.orders:SELECT(dueDate)'").replace("root", "clerk"));
     assert_eq!(fixture.sh("mariadb -Ne 'select Column_name from mysql.columns_priv'"), "dueDate");
 
     // At least one account that can manage the others must remain.
