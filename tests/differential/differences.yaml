@@ -1232,9 +1232,8 @@
 - module: "copy"
   table: links
   case: 2
-  keys: ["*.failed", "host"]
-  fails: ansible
-  reason: In a directory such as /tmp, engine replaces a symlink that it may not follow with the file; ansible-core fails.
+  keys: ["*.gid", "*.group", "*.owner", "*.uid", "*.mode", "*.failed", "second.path", "host", "plan"]
+  reason: In a directory such as /tmp, engine replaces a symlink that it may not follow; ansible-core follows it, or fails if the kernel forbids that.
 - module: "file"
   table: links
   case: 3
@@ -1286,14 +1285,8 @@
   reason: ansible-core resolves a relative link's target in the wrong directory.
 - module: "file"
   table: links
-  case: 58
-  keys: ["*.failed", "host"]
-  fails: ansible
-  reason: engine hard-links the file; ansible-core hard-links the symlink, then fails on the next run and leaves a temporary file.
-- module: "file"
-  table: links
   case: 60
-  keys: ["*.failed", "host"]
+  keys: ["*.failed", "host", "metadata"]
   fails: ansible
   reason: engine also creates the symlink's target directory.
 - module: "file"
@@ -1320,7 +1313,7 @@
 - module: "known_hosts"
   table: links
   case: 73
-  keys: ["host", "*.mode", "*.size", "*.state"]
+  keys: ["*.gid", "*.group", "*.owner", "*.uid", "*.mode", "*.size", "*.state", "host"]
   reason: engine writes to the symlink's target; ansible-core replaces the symlink with a file.
 - module: "ansible.posix.acl"
   table: links
@@ -1330,7 +1323,7 @@
 - module: "community.crypto.openssh_keypair"
   table: links
   case: 79
-  keys: ["*.failed", "host"]
+  keys: ["*.failed", "second.changed", "host"]
   fails: ansible
   reason: engine creates the key at a dangling symlink's target; Ansible fails.
 - module: "community.general.archive"
