@@ -44,7 +44,7 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let scope = &with_delegated_vars(ctx, scope)?;
     match name {
         "assert" => return assert::assert(ctx, scope),
-        "meta" => return meta::meta(ctx, scope).await,
+        "meta" => return Box::pin(meta::meta(ctx, scope)).await,
         _ => {}
     }
     // `stray`: the task has free-form text that its module does not accept.
@@ -86,7 +86,7 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let mut result = if let Some((module, original)) = &original {
         let subject = subject::of(ctx, scope, &args);
         let run = Box::pin(original::run(ctx, scope, module, original, args));
-        ctx.run_reviewed(scope, subject, redactor.clone(), run).await
+        Box::pin(ctx.run_reviewed(scope, subject, redactor.clone(), run)).await
     } else if ctx.run.rules.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
@@ -146,7 +146,7 @@ pub(crate) async fn dispatch(
         "add_host" => add_host::add_host(ctx, scope, args),
         "group_by" => add_host::group_by(ctx, scope, &args),
         "set_stats" => set_stats::set_stats(ctx, &args),
-        "pause" => pause::pause(ctx, &args).await,
+        "pause" => Box::pin(pause::pause(ctx, &args)).await,
         "raw" => Box::pin(raw::raw(ctx, scope, &args)).await,
         "reboot" => Box::pin(reboot::reboot(ctx, scope, &args)).await,
         "setup" | "gather_facts" => Box::pin(facts::gather(ctx, scope, args)).await,

@@ -382,7 +382,8 @@ pub(crate) async fn unknown_arguments_result(
     cause: &str,
 ) -> ActionResult {
     if !ctx.run.mode.is_apply() && !modules::registry::is_read_only(module) {
-        mark_changes_unknown(ctx, scope, args, &format!("the task `{}`", ctx.task_info.name)).await;
+        let reason = format!("the task `{}`", ctx.task_info.name);
+        Box::pin(mark_changes_unknown(ctx, scope, args, &reason)).await;
     }
     ActionResult::unknown(format!("depends on {cause}"))
 }

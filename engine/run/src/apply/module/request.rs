@@ -121,7 +121,7 @@ pub(crate) async fn send_with_journal_step(
     };
     let redactor =
         Arc::new(Redactor::for_task(&args, &environment_secrets, ctx.run.templates.vault()));
-    if !scope.hidden {
+    if !scope.hidden && args.values().chain(&environment_secrets).any(Value::has_secret) {
         ctx.run.host_secrets.remember_values(
             ctx.host,
             &Redactor::for_secret_parts(

@@ -161,7 +161,8 @@ impl TaskContext<'_> {
                 ))
                 .await
             }
-            None => Ok(action::run_action(self, scope).await),
+            // A task that is skipped, or only waits for its turn, then holds much less memory.
+            None => Ok(Box::pin(action::run_action(self, scope)).await),
         };
         match (result, limit) {
             (Ok(Ok(result)), Some(limit))

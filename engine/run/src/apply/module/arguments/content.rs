@@ -494,7 +494,7 @@ pub(crate) fn render_template_file(
     let scope = template_scope(ctx, scope, source, path, args)?;
     let options = take_template_options(ctx, args)?;
     let rendered = ctx.run.templates.render_file(&text, &options, &scope.template_scope())?;
-    if !scope.hidden {
+    if !scope.hidden && rendered.has_secret() {
         ctx.run.host_secrets.remember_values(
             ctx.host,
             &Redactor::for_secret_parts([&rendered], ctx.run.templates.vault()),
