@@ -58,7 +58,7 @@ fn an_enforcing_host() {
     host.engine("plan --detailed-exitcode -i hosts.yaml disable.yaml").expect_exit(0);
     let refused = host.engine("run -i hosts.yaml --module ping all");
     let output = refused.out + &refused.err;
-    assert!(refused.code != 0 && output.contains("fapolicyd"), "{output}");
+    assert!(refused.code != 0 && output.contains("refuses to execute the agent"), "{output}");
 }
 
 fn labels_are_planned_checked_and_restored(host: &Fixture) {
