@@ -68,3 +68,32 @@ fn metadata_is_kept_inherited_and_restored() {
     let state = host.sh("cd /srv; stat -c %a shared/inbox; getcap chowned listed; cat names.json");
     insta::assert_snapshot!("dependent", state);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn modes_and_link_targets_match_those_of_chown_tar_and_ln() {
+    const TASKS: &str = "
+- file: {path: /srv/owned, owner: root}
+- copy: {dest: /srv/copied, content: new, group: adm}
+- file: {path: /srv/declared, owner: root, mode: u+s}
+- file: {path: /srv/soft, src: ~carol/.profile, state: link}
+- file: {path: /srv/hard, src: ~/key, state: hard}
+- unarchive: {src: /opt/open.tar, remote_src: true, dest: '/srv/{{ item.0 }}', extra_opts: ['{{ item.1 }}']}
+  loop: [[masked, -v], [kept, -p]]
+  become: true
+  become_user: carol
+";
+    let host = HostFixture::new(&["acl", "attr", "libcap2-bin"]);
+    host.sh(
+        "set -e; cd /srv; echo key >~/key; touch ~carol/.profile; install -d -o carol masked kept
+        for file in owned copied declared; do install -o carol -m 6755 /dev/null $file; done
+        install -m 646 /dev/null open; tar -cf /opt/open.tar open",
+    );
+    let modes = |files: &str| host.sh(&format!("cd /srv; stat -c %a {files} | xargs"));
+    host.engine(&["apply", "--yes"], TASKS).expect_exit(0);
+    assert_eq!(modes("owned copied declared masked/open kept/open"), "755 755 4755 644 646");
+    assert_eq!(host.sh("readlink /srv/soft; cat /srv/hard"), "/home/carol/.profile\nkey");
+    host.engine(&["plan", "--detailed-exitcode"], TASKS).expect_exit(0);
+    host.engine(&["undo", "--yes"], TASKS).expect_exit(0);
+    assert_eq!(modes("owned copied declared"), "6755 6755 6755");
+}

@@ -6,6 +6,7 @@ use host::files::edit::whole_file::normalise_path;
 use host::files::encoding;
 use host::files::{DesiredPath, Entry, FileKind, Mode, Stat, display_path};
 use host::unstable::Creation;
+use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
@@ -460,7 +461,7 @@ fn ensure_symlink(
 ) -> Result<Outcome, ModuleError> {
     let target =
         existing.as_ref().and_then(|stat| stat.target.as_ref()).map(|target| display_path(target));
-    let Some(src) = args.src.clone().or(target) else {
+    let Some(src) = link_source(args).or(target) else {
         return Err(path_error(args, "src is required for creating new symlinks".into()));
     };
     let is_directory = existing.as_ref().is_some_and(|stat| stat.kind == FileKind::Directory);
@@ -518,6 +519,16 @@ fn ensure_symlink(
     host.with_path_info(&args.path, outcome)
 }
 
+/// Returns `src` with `~` and variables expanded, like any other path.
+fn link_source(args: &Args) -> Option<String> {
+    let src = args.src.as_ref()?;
+    // Only an empty string is not a path.
+    Some(
+        PathBuf::from_value(&Value::str(src))
+            .map_or_else(|_| src.clone(), |path| lossless_path(&path)),
+    )
+}
+
 /// Implements `state: hard`: hard-links the path to `src` and sets attributes. `existing` is what
 /// is at the path now.
 fn ensure_hard_link(
@@ -525,7 +536,7 @@ fn ensure_hard_link(
     host: &mut Host,
     existing: Option<Stat>,
 ) -> Result<Outcome, ModuleError> {
-    let Some(src) = &args.src else {
+    let Some(src) = &link_source(args) else {
         if existing.is_some() && args.state.is_none() {
             return ensure_file(args, host);
         }

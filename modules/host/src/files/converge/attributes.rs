@@ -22,7 +22,7 @@ impl Files<'_> {
     ) -> Result<Attributes, ModuleError> {
         let is_directory = kind == FileKind::Directory;
         let umask = system::umask();
-        let base_mode = match (before, &desired.mode) {
+        let mut base_mode = match (before, &desired.mode) {
             (Some(stat), _) => stat.mode,
             (None, Some(Mode::Bits(_))) => 0,
             (None, _) => self.default_mode(resolved, kind),
@@ -48,6 +48,11 @@ impl Files<'_> {
             (None, Some(stat)) => stat.gid,
             (None, None) => effective_gid,
         };
+        // As with chown(2), a program must not gain the privileges of its new owner or group.
+        if !is_directory && before.is_some_and(|stat| (stat.uid, stat.gid) != (uid, gid)) {
+            let is_group_executable = base_mode & 0o010 != 0;
+            base_mode &= if is_group_executable { !0o6000 } else { !0o4000 };
+        }
         let mode = desired
             .mode
             .as_ref()

@@ -267,7 +267,11 @@ fn extract_member(
     }
     if !ignores_archive_mode && !matches!(member.kind, Kind::Link(_)) {
         // A symbolic mode is applied on top of the mode in the archive.
-        let archive_mode = if options.apply_umask { member.mode & 0o755 } else { member.mode };
+        let archive_mode = if options.apply_umask {
+            member.mode & 0o777 & !host::unstable::umask()
+        } else {
+            member.mode
+        };
         let bits = desired
             .mode
             .as_ref()

@@ -6,8 +6,8 @@ use super::transform::Transform;
 use protocol::outcome::{Failure, ModuleError};
 
 /// Options that only affect output or compression, or that request the default behaviour.
-const IGNORED_OPTIONS: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd -a --auto-compress -x --extract --overwrite -p \
-    --preserve-permissions --same-permissions --same-owner --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
+const IGNORED_OPTIONS: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd -a --auto-compress -x --extract --overwrite \
+    --same-owner --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
     --no-xattrs --no-selinux --delay-directory-restore --force-local";
 
 /// Options that take a value. tar ignores `--owner`, `--group` and `--mode` when it extracts.
@@ -44,7 +44,9 @@ impl Options {
         is_zip: bool,
         archive_name: &str,
     ) -> Result<Options, ModuleError> {
-        let mut options = Options::default();
+        // tar keeps an archive's permissions only for root.
+        let apply_umask = !is_zip && !rustix::process::geteuid().is_root();
+        let mut options = Options { apply_umask, ..Options::default() };
         let mut words = extra_opts
             .iter()
             .flat_map(|option| split_words(option))
@@ -117,6 +119,7 @@ impl Options {
             ("--no-same-owner" | "-o", _) => self.ignore_owner = true,
             ("--numeric-owner", _) => self.numeric_owner = true,
             ("--no-same-permissions", _) => self.apply_umask = true,
+            ("-p" | "--preserve-permissions" | "--same-permissions", _) => self.apply_umask = false,
             ("--touch" | "-m", _) => self.ignore_times = true,
             // unzip's `-x` begins a list of exclusions, and its `-a` converts line endings.
             _ if is_listed(IGNORED_OPTIONS, flag) && !(is_zip && matches!(flag, "-x" | "-a")) => {}
