@@ -1,3 +1,4 @@
+#!/bin/sh
 # LOWER_DIRS OUTPUT: writes a kernel and a labelled disk into OUTPUT. Needs a mount namespace of its own.
 # Labels are stored as plain attributes: no policy is loaded into this machine's kernel.
 set -eu

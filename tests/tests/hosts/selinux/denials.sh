@@ -1,2 +1,3 @@
+#!/bin/sh
 # Prints the denials since the last call.
 dmesg --read-clear | grep 'avc: *denied' || true

@@ -1,3 +1,4 @@
+#!/bin/sh
 # Lets root run anything, and other users only the programs in /usr.
 set -eu
 sed -i 's/^trust *=.*/trust = file/' /etc/fapolicyd/fapolicyd.conf

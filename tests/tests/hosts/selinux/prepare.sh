@@ -1,3 +1,4 @@
+#!/bin/sh
 # Gives the guest labels that differ from the policy's.
 set -eu
 mkdir -p /srv/site /srv/data/sub /srv/old /opt/release

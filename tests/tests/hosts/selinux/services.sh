@@ -1,3 +1,4 @@
+#!/bin/sh
 # Shows that confined services accept the files that the playbooks wrote.
 set -eu
 systemctl restart nginx
