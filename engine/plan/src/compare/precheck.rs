@@ -60,7 +60,7 @@ pub(super) fn differences(
     };
     let mut differences = Vec::new();
     for planned in &planned {
-        if let Some(index) = position_of_other_guess(&planned.change, &unmatched) {
+        if let Some(index) = position_of_other_guess(planned, &unmatched) {
             unmatched.remove(index);
             continue;
         }
@@ -93,20 +93,15 @@ pub(super) fn differences(
 
 /// Finds the call of an external module that was planned with the same arguments, if its check mode
 /// answered in only one of the two plans. After other changes, that answer is just a guess.
-fn position_of_other_guess(
-    planned: &ResourceChange,
-    found: &VecDeque<Loaded<'_>>,
-) -> Option<usize> {
-    let arguments = planned.attribute(ARGUMENTS_FIELD)?.after.fingerprint()?;
+fn position_of_other_guess(planned: &Loaded<'_>, found: &VecDeque<Loaded<'_>>) -> Option<usize> {
+    let arguments = planned.change.attribute(ARGUMENTS_FIELD)?.after.fingerprint()?;
     // The changes that a module reports have the module's name as their kind.
-    let is_guess_for = |guess: &ResourceChange, run: &ResourceChange| {
-        run.resource.kind() == Kind::Module
-            && guess.is_unknown_before()
-            && guess.resource.kind_name() == run.resource.name
+    let is_guess_for = |guess: &PlannedChange, run: &PlannedChange| {
+        Kind::of(&run.kind) == Kind::Module && guess.brought_by.is_some() && guess.kind == run.name
     };
-    found.iter().position(|Loaded { change, .. }| {
+    found.iter().position(|Loaded { stored, change }| {
         let found_arguments = || change.attribute(ARGUMENTS_FIELD)?.after.fingerprint();
-        (is_guess_for(planned, change) || is_guess_for(change, planned))
+        (is_guess_for(planned.stored, stored) || is_guess_for(stored, planned.stored))
             && found_arguments().is_some_and(|found| arguments.matches(found))
     })
 }
