@@ -78,7 +78,7 @@ fn modes_and_link_targets_match_those_of_chown_tar_and_ln() {
 - file: {path: /srv/declared, owner: root, mode: u+s}
 - file: {path: /srv/soft, src: ~carol/.profile, state: link}
 - file: {path: /srv/hard, src: ~/key, state: hard}
-- unarchive: {src: /opt/open.tar, remote_src: true, dest: '/srv/{{ item.0 }}', extra_opts: ['{{ item.1 }}']}
+- unarchive: {src: ~carol/open.tar, remote_src: true, dest: '/srv/{{ item.0 }}', extra_opts: ['{{ item.1 }}']}
   loop: [[masked, -v], [kept, -p]]
   become: true
   become_user: carol
@@ -87,7 +87,7 @@ fn modes_and_link_targets_match_those_of_chown_tar_and_ln() {
     host.sh(
         "set -e; cd /srv; echo key >~/key; touch ~carol/.profile; install -d -o carol masked kept
         for file in owned copied declared; do install -o carol -m 6755 /dev/null $file; done
-        install -m 646 /dev/null open; tar -cf /opt/open.tar open",
+        install -m 646 /dev/null open; tar -cf ~carol/open.tar open",
     );
     let modes = |files: &str| host.sh(&format!("cd /srv; stat -c %a {files} | xargs"));
     host.engine(&["apply", "--yes"], TASKS).expect_exit(0);

@@ -212,7 +212,8 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
             .hint("with `remote_src: true`, `src` is a path on the host")
             .into()
     };
-    host.files().read_large(Path::new(src))?.ok_or_else(missing)
+    let path = host.expand_home(src);
+    host.files().read_large(&path)?.ok_or_else(missing)
 }
 
 /// Returns a member's path as the result `files` lists it, with a trailing slash for a directory.
