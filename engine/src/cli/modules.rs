@@ -368,7 +368,8 @@ mod tests {
                     || ["", "[]", "{}", "true", "false"].contains(&&*shown)
                     || shown.parse::<f64>().is_ok()
                     || argument.choices.contains(&&*shown)
-                    || argument.choices.is_empty() && shown.chars().all(char::is_lowercase);
+                    || argument.choices.is_empty()
+                        && shown.chars().all(|c| c.is_lowercase() || c == '-');
                 assert!(is_value, "`{}` of `{}` shows {shown}", argument.name, module.name);
             }
             let page = BuiltinModule::Module(module).page(Format::Markdown);
