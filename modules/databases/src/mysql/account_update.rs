@@ -394,7 +394,7 @@ mod tests {
     #[test]
     fn privileges() {
         let existing = |text: &str| Account {
-            grants: parse_requested_grants(&Value::str(text), false).unwrap(),
+            grants: parse_requested_grants(&Value::str(text), true).unwrap(),
             ..Account::default()
         };
         let of = |wanted: &str, is: &str, more: serde_json::Value| {
