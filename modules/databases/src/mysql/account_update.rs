@@ -445,7 +445,7 @@ mod tests {
         assert_eq!(of(all, "a.t:ALL", json!({})), "");
         assert_ne!(of(&all.replace("DROP,", ""), "a.t:ALL", json!({})), "");
         assert_eq!(
-            of("a.t:SELECT (b, a)", "a.t:USAGE", json!({})),
+            of("a.t:SELECT (b, a)", "a.t:USAGE", json!({"column_case_sensitive": false})),
             "GRANT SELECT (`A`, `B`) ON `a`.`t` TO 'u'@'h';\n"
         );
     }
