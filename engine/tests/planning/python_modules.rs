@@ -89,6 +89,34 @@ fn a_guess_that_check_mode_cannot_repeat_does_not_refuse_the_apply() {
 }
 
 #[test]
+fn only_an_observed_answer_of_check_mode_is_a_precondition() {
+    for (first, code) in [("command: touch motd", 0), ("copy: {dest: motd, content: text}", 5)] {
+        for colour in ["blue", "green"] {
+            let project =
+                project(&format!("\n    - {first}\n    - setting: {{path: colour, value: green}}"));
+            project.run(0, "plan --out plan.json");
+            project.write("colour", &format!("{colour}\n"));
+            project.run(code, "apply plan.json");
+            assert_eq!(project.lines("colour"), [if code == 0 { "green" } else { colour }]);
+        }
+    }
+}
+
+#[test]
+fn a_guess_is_still_held_to_its_arguments() {
+    let project = project(
+        "
+    - {slurp: {src: size}, register: size}
+    - command: touch motd
+    - setting: {path: colour, value: \"{{ size.content | b64decode | trim }}\"}",
+    );
+    project.run(0, "plan --out plan.json");
+    project.write("size", "small\n");
+    project.run(5, "apply plan.json");
+    assert_eq!(project.lines("colour"), ["red"]);
+}
+
+#[test]
 fn a_module_without_check_mode_is_not_started() {
     let project = Project::with_tasks("\n    - eager: {}");
     project.write(

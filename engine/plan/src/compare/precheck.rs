@@ -60,14 +60,17 @@ pub(super) fn differences(
     };
     let mut differences = Vec::new();
     for planned in &planned {
-        if let Some(index) = position_of_other_guess(planned, &unmatched) {
+        if let Some(index) = position_of_other_guess(planned, &unmatched, rules) {
             unmatched.remove(index);
             continue;
         }
         let index = unmatched.iter().position(|found| corresponds(planned, &found.change));
         if let Some(found) = index.and_then(|index| unmatched.remove(index)) {
             differences.extend(pair_differences(planned, &found, rules));
-        } else if rules.requires_all_changes && !may_be_unnecessary(&planned.change) {
+        } else if rules.requires_all_changes
+            && !may_be_unnecessary(&planned.change)
+            && !(rules.vintage == Vintage::Current && is_guess(planned.stored))
+        {
             differences.push(difference::missing_change(&planned.change));
         }
     }
@@ -91,17 +94,39 @@ pub(super) fn differences(
     differences
 }
 
-/// Finds the call of an external module that was planned with the same arguments, if its check mode
-/// answered in only one of the two plans. After other changes, that answer is just a guess.
-fn position_of_other_guess(planned: &Loaded<'_>, found: &VecDeque<Loaded<'_>>) -> Option<usize> {
+/// Returns true for a change that an external module reported in check mode, although the plan's
+/// earlier changes may affect its answer.
+fn is_guess(change: &PlannedChange) -> bool {
+    change.brought_by.is_some()
+        && Kind::of(&change.kind) != Kind::Module
+        && change.fields.iter().any(|field| field.name == ARGUMENTS_FIELD)
+}
+
+/// Finds the call of an external module that was planned with the same arguments, if neither plan
+/// has more than a guess of its changes.
+fn position_of_other_guess(
+    planned: &Loaded<'_>,
+    found: &VecDeque<Loaded<'_>>,
+    rules: Rules,
+) -> Option<usize> {
     let arguments = planned.change.attribute(ARGUMENTS_FIELD)?.after.fingerprint()?;
     // The changes that a module reports have the module's name as their kind.
     let is_guess_for = |guess: &PlannedChange, run: &PlannedChange| {
-        Kind::of(&run.kind) == Kind::Module && guess.brought_by.is_some() && guess.kind == run.name
+        Kind::of(&run.kind) == Kind::Module && is_guess(guess) && guess.kind == run.name
     };
-    found.iter().position(|Loaded { stored, change }| {
-        let found_arguments = || change.attribute(ARGUMENTS_FIELD)?.after.fingerprint();
-        (is_guess_for(planned.stored, stored) || is_guess_for(stored, planned.stored))
+    // Equal answers are compared as usual, which detects an edited plan file.
+    let has_other_answer = |found: &Loaded<'_>| {
+        rules.vintage == Vintage::Current
+            && is_guess(planned.stored)
+            && is_guess(found.stored)
+            && planned.change.resource == found.change.resource
+            && matches!(check(&planned.change, &found.change), Verdict::Differs(_))
+    };
+    found.iter().position(|found| {
+        let found_arguments = || found.change.attribute(ARGUMENTS_FIELD)?.after.fingerprint();
+        (is_guess_for(planned.stored, found.stored)
+            || is_guess_for(found.stored, planned.stored)
+            || has_other_answer(found))
             && found_arguments().is_some_and(|found| arguments.matches(found))
     })
 }
