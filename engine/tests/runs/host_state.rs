@@ -99,6 +99,20 @@ fn a_ledger_that_cannot_be_read_is_not_an_empty_one() {
 }
 
 #[test]
+fn a_journal_that_a_killed_agent_was_creating_is_removed() {
+    let directory = site();
+    directory.write("open", "");
+    // The agent of another inventory host on this machine may still be creating its journal.
+    let in_use = format!(".new-{}", std::process::id());
+    std::fs::create_dir_all(directory.path("state/engine/runs")).unwrap();
+    for name in [&in_use, &format!(".new-{}", i32::MAX)] {
+        directory.write(&format!("state/engine/runs/{name}"), "");
+    }
+    directory.engine(0, &["apply", "--yes"]);
+    assert_eq!(state_entries(&directory, "runs"), [in_use]);
+}
+
+#[test]
 fn pending_handlers_and_progress_are_not_lost_silently() {
     let directory = site();
     directory.engine(3, &["apply", "--yes"]);

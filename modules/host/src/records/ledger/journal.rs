@@ -23,6 +23,8 @@ use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
 use protocol::messages;
 use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity, Status};
 use protocol::model::kind::Kind;
+use rustix::io::Errno;
+use rustix::process::{Pid, test_kill_process};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -38,6 +40,8 @@ pub use crate::compat::ledger_journal::*;
 const MAX_RESPONSE_BYTES: usize = 4 << 20;
 /// Root's journal directory. Other users can list it, but cannot read the files.
 const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
+/// A journal is created under this name, followed by the agent's process ID.
+const TEMPORARY_PREFIX: &str = ".new-";
 
 /// A journal entry.
 #[derive(Debug, Serialize, Deserialize)]
@@ -236,6 +240,13 @@ fn done_path(file: &Path) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
     name.push(DONE_SUFFIX);
     name.into()
+}
+
+/// Returns true for the name of a journal whose agent was killed while creating it.
+fn is_abandoned_temporary_file(name: &str) -> bool {
+    name.strip_prefix(TEMPORARY_PREFIX)
+        .and_then(|pid| Pid::from_raw(pid.parse().ok()?))
+        .is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH))
 }
 
 fn is_path(resource: &Resource) -> bool {
@@ -680,6 +691,10 @@ impl Journal {
         let host_prefix = file_name.rfind('.').map_or(file_name, |end| &file_name[..=end]);
         for entry in fs::read_dir(directory)?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
+            if is_abandoned_temporary_file(&name) {
+                // Another agent of this run may have removed it already.
+                let _ = fs::remove_file(entry.path());
+            }
             if name == file_name
                 || !name.starts_with(host_prefix)
                 || name.contains(store::DAMAGED_MARKER)
@@ -699,7 +714,8 @@ impl Journal {
         let header = JournalEntry::RunStarted(run_identity, run_lock::boot_id());
         if self.length == 0 {
             // Create the file atomically, because an empty journal is treated as damaged.
-            let temporary_path = directory.join(format!(".new-{}", std::process::id()));
+            let temporary_path =
+                directory.join(format!("{TEMPORARY_PREFIX}{}", std::process::id()));
             let mut out = OpenOptions::new()
                 .write(true)
                 .create(true)
