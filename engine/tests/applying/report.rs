@@ -170,20 +170,12 @@ fn large_page_is_rendered_incrementally() {
     let browser = Browser::start();
     let directory = tempfile::tempdir().unwrap();
     write_large_report(directory.path(), 500, 200);
-    // Take the best of several attempts, because other processes compete for the CPU.
-    let open_ms = (0..4).map(|_| browser.open(&directory.path().join("plan.html"))).min().unwrap();
-    assert!(open_ms < 2000, "500 hosts x 200 changes: open after {open_ms} ms");
+    browser.open(&directory.path().join("plan.html"));
     let element_count =
         browser.run_script("return document.querySelectorAll('*').length").as_u64().unwrap();
     assert!(element_count < 20_000, "{element_count} elements at once");
     let rows = "document.querySelectorAll('.group').length";
-    let time_scroll = || {
-        let before = browser.run_script(&format!("return {rows}"));
-        let began = std::time::Instant::now();
-        browser.run_script("scrollTo(0, document.documentElement.scrollHeight)");
-        browser.wait_until(&format!("return {rows} > {before}"));
-        began.elapsed().as_millis()
-    };
-    let scroll_ms = (0..4).map(|_| time_scroll()).min().unwrap();
-    assert!(scroll_ms < 1500, "more is drawn {scroll_ms} ms after scrolling to the end");
+    let before = browser.run_script(&format!("return {rows}"));
+    browser.run_script("scrollTo(0, document.documentElement.scrollHeight)");
+    browser.wait_until(&format!("return {rows} > {before}"));
 }

@@ -57,12 +57,10 @@ impl Browser {
         webdriver_request(self.port, "POST", &format!("{}/{endpoint}", self.session), body)
     }
 
-    /// Opens a file and returns its load time in milliseconds, as measured by the page.
-    pub(crate) fn open(&self, path: &Path) -> u64 {
+    /// Opens a file and waits until its page is ready.
+    pub(crate) fn open(&self, path: &Path) {
         self.post("url", &json!({"url": format!("file://{}", path.display())}));
         self.wait_until("return document.documentElement.dataset.ready === 'yes'");
-        let took = "const [n] = performance.getEntriesByType('navigation'); return Math.round(n.loadEventEnd)";
-        self.run_script(took).as_u64().unwrap()
     }
 
     /// Runs a script and returns its result.

@@ -91,9 +91,11 @@ const PACKAGES: &str = r#"cd "$(mktemp -d)" && for p in demo-one demo-two; do mk
     dpkg-deb -b $p /var/cache/$p.deb; done >/dev/null && rm -r "$PWD""#;
 
 /// Prints the state that file snapshots miss, and any leftovers. It first waits for the lockout
-/// check that a host runs for a few seconds after losing its controller. Undo records are kept per
-/// run, so they differ; any other file in the undo store is a leftover.
-const STATUS_SCRIPT: &str = "for i in $(seq 30); do systemctl list-units --no-legend 'run-*.service' | grep -q . || break; sleep 1; done; dpkg --audit; ls /var/lib/dpkg/updates; dpkg-query -W 'demo-*'; systemctl is-active app; \
+/// check that a host runs for a few seconds after losing its controller, and for the agent to delete
+/// its journal, which the controller does not wait for. Undo records are kept per run, so they
+/// differ; any other file in the undo store is a leftover.
+const STATUS_SCRIPT: &str = "for i in $(seq 30); do { systemctl list-units --no-legend 'run-*.service'; ls -A /var/lib/engine/runs; } | grep -q . || break; sleep 1; done; \
+    dpkg --audit; ls /var/lib/dpkg/updates; dpkg-query -W 'demo-*'; systemctl is-active app; \
     find /var/lib/engine /run/engine -type f | grep -vE '/undo/.*/([0-9a-f]{64}|changes.jsonl|ownership.json|run.json)$'; \
     ls -A /tmp | grep engine; ls /usr/sbin | grep policy; true";
 

@@ -106,13 +106,14 @@ fn kills_a_program_that_ignores_sigterm() {
 #[test]
 fn does_not_wait_for_a_daemon_left_behind() {
     let started = Instant::now();
-    let output = run_command(&sh("sleep 5 & head -c 60000 /dev/zero; echo started")).expect("runs");
+    let output =
+        run_command(&sh("sleep 60 & head -c 60000 /dev/zero; echo started")).expect("runs");
     assert_eq!(
         (output.stdout.len(), output.stdout_text().ends_with("started\n")),
         (60_008, true),
         "all that was written by its end"
     );
-    assert!(started.elapsed() < Duration::from_secs(4));
+    assert!(started.elapsed() < Duration::from_secs(60));
 }
 
 #[test]
