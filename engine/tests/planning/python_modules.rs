@@ -117,6 +117,26 @@ fn a_guess_is_still_held_to_its_arguments() {
 }
 
 #[test]
+fn a_change_that_check_mode_misses_is_reported() {
+    for (option, code) in [("", 0), ("--strict", 5)] {
+        let project = project(
+            "
+    - setting: {path: colour, value: green}
+    - copy: {dest: later, content: text}",
+        );
+        let module = SETTING_MODULE.replace(
+            "changed=found != wanted",
+            "changed=found != wanted and not module.check_mode",
+        );
+        project.write("library/setting.py", module);
+        project.run(0, format!("plan --out plan.json {option}").trim_end());
+        let apply = project.run(code, "apply plan.json");
+        assert!(apply.contains("although the module's check mode reported no change"), "{apply}");
+        assert_eq!(project.path("later").exists(), code == 0);
+    }
+}
+
+#[test]
 fn a_module_without_check_mode_is_not_started() {
     let project = Project::with_tasks("\n    - eager: {}");
     project.write(

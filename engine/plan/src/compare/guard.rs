@@ -58,6 +58,8 @@ struct HostState {
     has_deviated: bool,
     /// True once a task has made a change that the plan only allows. It may notify handlers.
     has_used_allowance: bool,
+    /// The running tasks, by step ID, that were allowed to make a change which the plan does not list.
+    approved_tasks: HashSet<u32>,
     /// Path prefixes of the tasks of includes that the plan shows as known after apply.
     unknown_includes: Vec<String>,
     /// The same for the includes that may have tasks which the plan does not list.
@@ -340,6 +342,11 @@ impl Guard {
                 .await
                 .is_ok_and(|is_confirmed| is_confirmed)
             {
+                lock(&self.hosts)
+                    .entry(host.to_owned())
+                    .or_default()
+                    .approved_tasks
+                    .insert(task.id);
                 return true;
             }
         }
@@ -391,6 +398,7 @@ impl Guard {
         }
         tracing::debug!(host, changes = changes.len(), "the plan allows unlisted changes");
         state.has_used_allowance = true;
+        state.approved_tasks.insert(task.id);
         lock(&self.allowance_uses).extend(loaded.iter().map(|change| AllowanceUse {
             host: host.to_owned(),
             task: format!("{} ({})", task.name, task.place),
@@ -456,6 +464,38 @@ impl Guard {
         })
     }
 
+    /// Reports the changes of an external module that the plan does not list. The module ran
+    /// because its check mode reported no change, so they are known only afterwards.
+    fn report_unannounced_changes(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
+        let was_approved = lock(&self.hosts)
+            .get_mut(host)
+            .is_some_and(|state| state.approved_tasks.remove(&task.id));
+        if was_approved || !result.changes.iter().any(|it| Kind::of(&it.kind) == Kind::Other) {
+            return;
+        }
+        let review = self.task_review(task, host);
+        if review.permit().changes().next().is_some()
+            || review.calls().highest_grant() >= Some(Grant::Arguments)
+        {
+            return;
+        }
+        const CAUSE: &str = "already done, although the module's check mode reported no change";
+        let found = PlannedResult::of(result);
+        let changes = found.changes.iter().map(|change| Vintage::Current.load_change(change));
+        if self.is_strict {
+            let differences = changes
+                .map(|change| difference::unplanned_change(&change))
+                .map(|(what, expected, found)| (what, expected, format!("{found} ({CAUSE})")));
+            return self.stop_host(task, host, differences.collect());
+        }
+        lock(&self.hosts).entry(host.to_owned()).or_default().has_used_allowance = true;
+        lock(&self.allowance_uses).extend(changes.map(|change| AllowanceUse {
+            host: host.to_owned(),
+            task: format!("{} ({})", task.name, task.place),
+            change: format!("{} ({CAUSE})", difference::describe(&change)),
+        }));
+    }
+
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let rows: Vec<(Position, &PlannedResult)> =
@@ -469,6 +509,9 @@ impl Guard {
             if !is_unrestricted && !differences.is_empty() {
                 self.stop_host(task, host, differences);
             }
+        }
+        if self.calls.is_some() && !rows.iter().any(|(_, row)| row.is_unknown()) {
+            self.report_unannounced_changes(task, host, result);
         }
         let failed_in_plan = rows.iter().any(|(_, row)| row.failed && row.status == Status::Failed);
         if failed_in_plan && !result.is_failure() && self.confirm.is_none() {
