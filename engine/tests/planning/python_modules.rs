@@ -95,7 +95,7 @@ fn only_an_observed_answer_of_check_mode_is_a_precondition() {
             let project =
                 project(&format!("\n    - {first}\n    - setting: {{path: colour, value: green}}"));
             project.run(0, "plan --out plan.json");
-            project.write("colour", &format!("{colour}\n"));
+            project.write("colour", format!("{colour}\n"));
             project.run(code, "apply plan.json");
             assert_eq!(project.lines("colour"), [if code == 0 { "green" } else { colour }]);
         }
