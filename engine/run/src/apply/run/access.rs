@@ -311,6 +311,13 @@ impl Run {
             self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
             return None;
         }
+        // A busy host may only have been slow, and the checks above have given it time.
+        if !is_permission_denied(&login_error)
+            && let Ok(restored) = self.try_new_login(logins, None).await
+        {
+            return (!restored.is_empty())
+                .then(|| self.fail_locked_out_host(host, &restored, None));
+        }
         let rollback_id = self.access_rollback_id();
         let mut rolled_back = Vec::new();
         for (connection, user) in logins {
@@ -323,11 +330,15 @@ impl Run {
                 rolled_back.extend(resources);
             }
         }
-        Some(self.fail_locked_out_host(
-            host,
-            &rolled_back,
-            self.try_new_login(logins, None).await.err().map(|_| login_error.summary.as_str()),
-        ))
+        let last_login = self.try_new_login(logins, None).await;
+        let remaining_error = last_login.is_err().then_some(login_error.summary.as_str());
+        // A rollback may have finished after its request timed out.
+        if let Ok(restored) = last_login
+            && rolled_back.is_empty()
+        {
+            rolled_back = restored;
+        }
+        Some(self.fail_locked_out_host(host, &rolled_back, remaining_error))
     }
 
     /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying
@@ -479,7 +490,10 @@ impl Run {
         self.progress.update_counts(host, |counts| counts.failed += 1);
         self.progress.remove_from_play(host, HostExit::Failed);
         let rollback_outcome = match (rolled_back, remaining_error) {
-            ([], _) => "and they could not be rolled back",
+            ([], None) => {
+                "but accepts them again; run a plan to see whether anything was rolled back"
+            }
+            ([], Some(_)) => "and they could not be rolled back",
             (_, Some(_)) => "and still refuses them although the changes were rolled back",
             (_, None) => "and they were rolled back",
         };
