@@ -80,6 +80,30 @@ pub enum ActionOperation {
 /// The error message to send to the plugin.
 pub type RequestHandler<'a> = dyn FnMut(PluginRequest) -> Result<Option<Value>, String> + 'a;
 
+/// An argument of a plugin.
+#[derive(Debug)]
+pub(crate) enum Argument {
+    /// Data. A dictionary may have entries that are unknown; see [`blocking_unknown`].
+    Data(Value),
+    /// A view of the variables at a key path, such as `hostvars`. The plugin requests the entries
+    /// that it reads.
+    View(Vec<Value>),
+    /// A list with views among its items.
+    List(Vec<Argument>),
+}
+
+/// Returns the label of an unknown value that keeps `value` from being given to a plugin. Unknown
+/// entries of dictionaries do not, because Python notices when they are read: the plugin's result
+/// is then unknown. It cannot notice that for a key or a list item.
+pub fn blocking_unknown(value: &Value) -> Option<&str> {
+    match value.reveal() {
+        Value::Unknown(label) => Some(label),
+        Value::List(items) => items.iter().find_map(blocking_unknown),
+        Value::Map(entries) => entries.keys().find_map(Value::first_unknown),
+        _ => None,
+    }
+}
+
 /// A user's Python plugin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plugin {
@@ -101,6 +125,20 @@ impl Plugin {
         &self,
         args: &[Value],
         kwargs: &[(String, Value)],
+        handler: &mut RequestHandler<'_>,
+    ) -> Result<Value> {
+        let data = |value: &Value| Argument::Data(value.clone());
+        let args: Vec<_> = args.iter().map(data).collect();
+        let kwargs: Vec<_> =
+            kwargs.iter().map(|(name, value)| (name.clone(), data(value))).collect();
+        self.call_with_views(&args, &kwargs, handler)
+    }
+
+    /// Like [`Plugin::call`], with arguments that may be views.
+    pub(crate) fn call_with_views(
+        &self,
+        args: &[Argument],
+        kwargs: &[(String, Argument)],
         handler: &mut RequestHandler<'_>,
     ) -> Result<Value> {
         let request = messages::call_request(self, args, kwargs);

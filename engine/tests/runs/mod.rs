@@ -24,6 +24,7 @@ mod prune_order;
 mod prune_selection;
 mod prune_skipped;
 mod python_library;
+mod python_plugins;
 mod schedule;
 mod stored_secrets;
 mod undo;

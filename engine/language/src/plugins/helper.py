@@ -11,7 +11,6 @@ import signal
 import sys
 import threading
 import traceback
-import types
 
 
 def without_secrets(text: str) -> str:
@@ -32,14 +31,21 @@ def encoded(value):
     if isinstance(value, bytes):
         return value.decode('utf-8', 'replace')
     if isinstance(value, collections.abc.Mapping):
-        return {'map': [[encoded(key), encoded(item)] for key, item in value.items()]}
+        return {'map': [[encoded(key), encoded(item)] for key, item in views.entries_to_send(value)]}
+    if isinstance(value, views.Unknown):
+        return {'unknown': value.label}
     if isinstance(value, collections.abc.Iterable):
         return [encoded(item) for item in value]
     return str(value)
 
 
 def decoded(tagged):
-    return dict(tagged['map']) if 'map' in tagged else float(tagged['float'])
+    (tag, content), = tagged.items()
+    if tag == 'map':
+        return dict(content)
+    if tag == 'view':
+        return views.variables(*content)
+    return {'partial': views.View, 'unknown': views.Unknown, 'float': float}[tag](content)
 
 
 def is_template(text):
@@ -50,6 +56,8 @@ def texts(value):
     """Every text in a value."""
     if isinstance(value, str):
         yield value
+    elif isinstance(value, views.View):
+        yield from texts(value._own)
     elif isinstance(value, (dict, list)):
         for item in value.values() if isinstance(value, dict) else value:
             yield from texts(item)
@@ -68,14 +76,35 @@ class Program:
         # What plugins print, or programs that they run, is no message.
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         os.dup2(2, 1)
-        self.lines = queue.SimpleQueue()
         # Texts that look like templates, but came as data.
         self.data = set()
+        # The label of the first unknown entry that the running plugin has read.
+        self.unknown = None
+        self.start_reading()
+
+    def start_reading(self) -> None:
+        self.lines = queue.SimpleQueue()
         threading.Thread(target=self.read, daemon=True).start()
 
+    def switch_to(self, connection: int) -> None:
+        """Makes a forked process use a connection of its own."""
+        # Closing the inherited stream would wait for a lock that the parent's reading thread holds.
+        self.inherited = self.incoming
+        os.dup2(0, self.incoming.fileno(), inheritable=False)
+        self.outgoing.close()
+        self.incoming = os.fdopen(connection, 'r', encoding='utf-8')
+        self.outgoing = os.fdopen(os.dup(connection), 'w', encoding='utf-8')
+        self.start_reading()
+
+    def read_unknown(self, label: str) -> None:
+        """Stops the running plugin. Its result is unknown even if it catches the exception."""
+        self.unknown = self.unknown or label
+        raise Refused('known only after apply')
+
     def read(self):
-        for line in self.incoming:
-            self.lines.put(line)
+        with contextlib.suppress(ConnectionError):
+            for line in self.incoming:
+                self.lines.put(line)
         # The program is gone: so is all that plugins run.
         os.killpg(0, signal.SIGKILL)
 
@@ -85,6 +114,8 @@ class Program:
 
     def ask(self, *question):
         """The answer to a question; KeyError for what there is not."""
+        if self.unknown and question[0] in ('action', 'module'):
+            self.read_unknown(self.unknown)
         self.send(['ask'] + [encoded(part) for part in question])
         return self.serve()
 
@@ -104,50 +135,37 @@ class Program:
             self.send(reply(word, rest))
 
 
-class Variables(collections.abc.MutableMapping):
-    """The variables of the host, asked for when they are looked at."""
+class StandIns:
+    """Finds what stands in for libraries that are not installed."""
 
-    def __init__(self, *path):
-        self.path = list(path)
-        # What was asked for, and what the plugin set.
-        self.known, self.own = {}, {}
+    sources = dict(globals().get('sources', ()))
 
-    def __getitem__(self, name):
-        if name in self.own:
-            return self.own[name]
-        if name not in self.known:
-            path = self.path + [name]
-            deep = path in (['hostvars'], ['vars']) or len(path) == 2 and path[0] == 'hostvars'
-            self.known[name] = Variables(*path) if deep else self.asked(path)
-        return self.known[name]
+    def __init__(self, *first):
+        self.first = first
 
-    def raw_get(self, host):
-        """What `hostvars` has of a host, as templates that find it."""
-        return {name: '{{ hostvars[%r][%r] }}' % (host, name) for name in self[host]}
+    def find_spec(self, name, path=None, target=None):
+        if self.source(name) and (not self.first or name.startswith(self.first)):
+            return importlib.util.spec_from_loader(name, self, is_package=self.source(name)[1])
 
-    def asked(self, path):
-        try:
-            return program.ask('variable', path)
-        except KeyError:
-            raise KeyError(path[-1]) from None
+    def source(self, name):
+        above, _, last = name.rpartition('.')
+        if above == 'ansible.plugins.action':
+            return 'from ansible.plugins.action import native\nActionModule = native(%r)\n' % last, False
+        return self.sources.get(name)
 
-    def __setitem__(self, name, value):
-        self.own[name] = value
+    def create_module(self, spec):
+        return None
 
-    def __delitem__(self, name):
-        del self.own[name]
+    def exec_module(self, module):
+        exec(compile(self.source(module.__name__)[0], '<%s>' % module.__name__, 'exec'), vars(module))
 
-    def __iter__(self):
-        names = program.ask('names', self.path)
-        return iter(names + [name for name in self.own if name not in names])
 
-    def __len__(self):
-        return sum(1 for _ in self)
-
-    def copy(self):
-        copied = Variables(*self.path)
-        copied.own.update(self.own)
-        return copied
+program = Program()
+# These modules come with this script, and import `program` from it.
+sys.meta_path.insert(0, StandIns('engine_'))
+import engine_loaders as loaders
+import engine_objects as objects
+import engine_views as views
 
 
 class Called(collections.abc.Mapping):
@@ -179,7 +197,7 @@ class Environment:
         return self.tests[name](value, *(args or ()), **(kwargs or {}))
 
 
-class Context(Variables):
+class Context(views.Variables):
     """The same of its context."""
 
     environment = Environment()
@@ -189,7 +207,7 @@ class Context(Variables):
         return self.get(name)
 
     def get_all(self):
-        return dict(self)
+        return self.copy()
 
     parent = vars = property(get_all)
 
@@ -198,9 +216,9 @@ def passed_first(function):
     """What a function wants before its arguments, by the marks that Jinja's decorators leave."""
     mark = getattr(getattr(function, 'jinja_pass_arg', None), 'name', None)
     if mark == 'context' or getattr(function, 'contextfilter', False) or getattr(function, 'contextfunction', False):
-        return [Context()]
+        return [views.variables(kind=Context)]
     if mark == 'eval_context' or getattr(function, 'evalcontextfilter', False):
-        return [Context()]
+        return [views.variables(kind=Context)]
     if mark == 'environment' or getattr(function, 'environmentfilter', False):
         return [Environment()]
     return []
@@ -315,23 +333,23 @@ class Templar:
     _loader = Files()
 
     def __init__(self, loader=None, variables=None):
-        self.available_variables = Context() if variables is None else variables
+        self.available_variables = views.variables(kind=Context) if variables is None else variables
 
     @property
     def _available_variables(self):
         return self.available_variables
 
     def template(self, value, overrides=None, **others):
+        # Its entries are data, and templating them would read them all.
+        if isinstance(value, views.View) and not any(map(self.is_template, texts(value))):
+            return value.copy()
         if isinstance(value, collections.abc.Mapping):
             return {key: self.template(item, overrides) for key, item in value.items()}
         if isinstance(value, (list, tuple)):
             return [self.template(item, overrides) for item in value]
         if not isinstance(value, str) or not self.is_template(value):
             return value
-        variables = self.available_variables
-        names = variables.own if isinstance(variables, Variables) else variables
-        names = {name: item for name, item in names.items() if not isinstance(item, Variables)}
-        return program.ask('render', value, names, overrides or {})
+        return program.ask('render', value, views.added_variables(self.available_variables), overrides or {})
 
     do_template = template
 
@@ -419,15 +437,23 @@ class Options:
         return Files().get_basedir()
 
 
+def data_loader():
+    """Returns Ansible's loader of files if it is available, or else its replacement."""
+    return objects.data_loader() if loaders.has_core() else Files()
+
+
 def lookup(module, args, named):
     """Runs the lookup of a module."""
-    kind = type('LookupModule', (Options, module.LookupModule), {})
-    try:
-        instance = kind(loader=Files(), templar=Templar())
-    except TypeError:
-        instance = kind()
-    instance._loader, instance._templar = Files(), Templar()
-    result = instance.run(list(args), variables=Variables(), **named)
+    loader, templar = data_loader(), Templar()
+    instance = loaders.real_lookup(module.__file__, loader=loader, templar=templar) if loaders.has_core() else None
+    if instance is None:
+        kind = type('LookupModule', (Options, module.LookupModule), {})
+        try:
+            instance = kind(loader=loader, templar=templar)
+        except TypeError:
+            instance = kind()
+    instance._loader, instance._templar = loader, templar
+    result = instance.run(list(args), variables=views.variables(), **named)
     if not isinstance(result, collections.abc.Sequence) or isinstance(result, (str, bytes)):
         raise TypeError('returned %s instead of %s' % (type(result), list))
     return result
@@ -441,8 +467,8 @@ def load(kind, path):
     if path not in modules:
         # Libraries of collections are found from the folder that holds them all.
         root, collected, inside = path.rpartition('/ansible_collections/')
-        if collected and root not in sys.path:
-            sys.path.append(root)
+        if collected:
+            loaders.add_collection_root(root)
         stem = os.path.basename(path)[:-3]
         if collected:
             name = 'ansible_collections.' + inside[:-3].replace('/', '.')
@@ -468,6 +494,11 @@ def done(word, kind, path, name=None, args=(), named=None):
         from ansible.plugins import callback
         return getattr(callback, word)(kind, json.loads(path), load)
     module = load(kind, path)
+    if word == 'fork':
+        if loaders.has_core():
+            objects.import_classes()
+        from engine_fork import fork
+        return fork()
     if word == 'names':
         return list(functions(kind, module))
     if kind == 'lookup':
@@ -491,85 +522,21 @@ def import_advice(error: BaseException) -> str:
     return ''
 
 
-def reply(word, request):
+def reply(word: str, request: list) -> list:
+    """Handles a request, which may arrive while another plugin waits for an answer."""
+    outer, program.unknown = program.unknown, None
+    message = outcome(word, request)
+    label, program.unknown = program.unknown, outer
+    return ['value', {'unknown': label}] if label else message
+
+
+def outcome(word, request):
     try:
         return ['value', encoded(done(word, *request))]
     except BaseException as error:
         lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == request[1]]
         words = str(getattr(error, 'message', None) or error) or type(error).__name__
         return ['error', without_secrets(words) + import_advice(error), lines[-1] if lines else getattr(error, 'lineno', None)]
-
-
-class StandIns:
-    """Finds what stands in for libraries that are not installed."""
-
-    sources = dict(globals().get('sources', ()))
-
-    def __init__(self, *first):
-        self.first = first
-
-    def find_spec(self, name, path=None, target=None):
-        if self.source(name) and (not self.first or name.startswith(self.first)):
-            return importlib.util.spec_from_loader(name, self, is_package=self.source(name)[1])
-
-    def source(self, name):
-        above, _, last = name.rpartition('.')
-        if above == 'ansible.plugins.action':
-            return 'from ansible.plugins.action import native\nActionModule = native(%r)\n' % last, False
-        return self.sources.get(name)
-
-    def create_module(self, spec):
-        return None
-
-    def exec_module(self, module):
-        exec(compile(self.source(module.__name__)[0], '<%s>' % module.__name__, 'exec'), vars(module))
-
-
-class CollectionPackages:
-    """Imports each collection from one directory. Plugins locate a collection by its `__file__`."""
-
-    def find_spec(self, name, path=None, target=None):
-        if name.startswith('ansible_collections.') and name.count('.') == 2:
-            directories = (os.path.join(namespace, name.rpartition('.')[2]) for namespace in path)
-            directory = next(filter(os.path.isdir, directories), None)
-            if directory and not os.path.exists(os.path.join(directory, '__init__.py')):
-                file = os.path.join(directory, '__init__.py')
-                return importlib.util.spec_from_file_location(name, file, loader=self, submodule_search_locations=[directory])
-
-    def create_module(self, spec):
-        return None
-
-    def exec_module(self, module):
-        pass
-
-
-def module_file(name, *args, **named):
-    try:
-        return program.ask('module_file', str(name))
-    except KeyError:
-        return None
-
-
-class PluginLoaders:
-    """Makes the module and action loaders of `ansible.plugins.loader` search where the engine does."""
-
-    def find_spec(self, name, path=None, target=None):
-        if name == 'ansible.plugins.loader':
-            self.real = importlib.machinery.PathFinder.find_spec(name, path)
-            if self.real or fetched:
-                return importlib.util.spec_from_loader(name, self, origin=self.real and self.real.origin)
-
-    def create_module(self, spec):
-        return None
-
-    def exec_module(self, module):
-        if self.real:
-            module.__file__ = self.real.origin
-            self.real.loader.exec_module(module)
-        for kind in ('module_loader', 'action_loader'):
-            loader = vars(module).setdefault(kind, types.SimpleNamespace())
-            loader.find_plugin = module_file
-            loader.has_plugin = lambda name, *args, **named: module_file(name) is not None
 
 
 class CachingLoader(importlib.machinery.SourceFileLoader):
@@ -610,9 +577,9 @@ if fetched and sys.version_info >= (3, 9):
     sys.path_hooks.insert(0, find_in_fetched)
     if sys.version_info < (3, 12):
         sys.meta_path.insert(0, FetchedLibrary())
-sys.meta_path[:0] = [CollectionPackages(), PluginLoaders()]
 # What is installed is found first; but actions do their work through the program, wherever they run, and callbacks hear from it.
 sys.meta_path.insert(0, StandIns('ansible.plugins.action', 'ansible.plugins.callback'))
+sys.meta_path[1:1] = [loaders.CollectionPackages(), loaders.PluginLoaders()]
 sys.meta_path.append(StandIns())
-program = Program()
+views.register_with_yaml()
 program.serve()

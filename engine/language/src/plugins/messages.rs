@@ -1,7 +1,7 @@
 //! The protocol between the engine and Python: one JSON array per line. Dictionaries are encoded as
 //! lists of pairs so that keys keep their types.
 
-use super::{ActionOperation, Kind, Plugin, PluginRequest};
+use super::{ActionOperation, Argument, Kind, Plugin, PluginRequest, blocking_unknown};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::Path;
@@ -11,18 +11,34 @@ pub(super) fn names_request(kind: Kind, path: &Path) -> Json {
     json!(["names", kind.as_str(), path.to_string_lossy()])
 }
 
+/// Builds the request that loads an action plugin and forks the process.
+pub(super) fn fork_request(path: &Path) -> Json {
+    json!(["fork", Kind::Action.as_str(), path.to_string_lossy()])
+}
+
 /// Builds the request that runs a plugin with these arguments.
-pub(super) fn call_request(plugin: &Plugin, args: &[Value], kwargs: &[(String, Value)]) -> Json {
-    let args: Vec<Json> = args.iter().map(encode_value).collect();
+pub(super) fn call_request(
+    plugin: &Plugin,
+    args: &[Argument],
+    kwargs: &[(String, Argument)],
+) -> Json {
+    let args = args.iter().map(encode_argument).collect();
     let kwargs =
-        encode_value(&Value::map(kwargs.iter().map(|(name, value)| (name, value.clone()))));
-    json!(["call", plugin.kind.as_str(), plugin.path.to_string_lossy(), plugin.name, args, kwargs])
+        kwargs.iter().map(|(name, value)| pair(name.as_str().into(), encode_argument(value)));
+    Json::Array(vec![
+        "call".into(),
+        plugin.kind.as_str().into(),
+        plugin.path.to_string_lossy().into(),
+        plugin.name.as_str().into(),
+        args,
+        tagged("map", kwargs.collect()),
+    ])
 }
 
 /// Encodes the reply to a plugin's request: a value, "missing" or an error.
 pub(super) fn encode_reply(reply: &Result<Option<Value>, String>) -> Json {
     match reply {
-        Ok(Some(value)) => json!(["answer", encode_value(value)]),
+        Ok(Some(value)) => pair("answer".into(), encode_value(value)),
         Ok(None) => json!(["missing"]),
         Err(error_text) => json!(["error", error_text]),
     }
@@ -38,6 +54,8 @@ pub(super) enum HelperMessage {
     Request(PluginRequest),
     /// A request for the file of the module with this name.
     FindModule(String),
+    /// A request for the file of the user's lookup with this name.
+    FindLookup(String),
 }
 
 /// Parses a line from the Python process; `None` if it is not a valid message.
@@ -57,6 +75,7 @@ pub(super) fn parse_message(line: &str) -> Option<HelperMessage> {
         ("ask", Some("names")) => HelperMessage::Request(PluginRequest::Names(list(2))),
         ("ask", Some("folders")) => HelperMessage::Request(PluginRequest::Folders(text(2)?)),
         ("ask", Some("module_file")) => HelperMessage::FindModule(text(2)?),
+        ("ask", Some("lookup_file")) => HelperMessage::FindLookup(text(2)?),
         ("ask", Some("render")) => HelperMessage::Request(PluginRequest::Render(
             text(2)?,
             string_keyed_entries(parts.get(3)?)?,
@@ -92,17 +111,49 @@ fn string_keyed_entries(value: &Value) -> Option<Vec<(String, Value)>> {
     Some(value.as_map()?.iter().map(|(name, value)| (name.to_string(), value.clone())).collect())
 }
 
+// `json!` would copy the nested values, at every level.
+fn pair(first: Json, second: Json) -> Json {
+    Json::Array(vec![first, second])
+}
+
+fn tagged(tag: &str, content: Json) -> Json {
+    Json::Object([(tag.to_owned(), content)].into_iter().collect())
+}
+
+fn encode_argument(argument: &Argument) -> Json {
+    match argument {
+        Argument::Data(value) => encode_value(value),
+        Argument::View(path) => tagged("view", path.iter().map(encode_value).collect()),
+        Argument::List(items) => items.iter().map(encode_argument).collect(),
+    }
+}
+
 /// Encodes a value as JSON for Python, with secrets revealed, and dictionaries and non-finite
 /// floats as tagged objects.
 fn encode_value(value: &Value) -> Json {
     match value.reveal() {
         Value::List(items) => items.iter().map(encode_value).collect(),
-        Value::Map(map) => {
-            json!({"map": map.iter().map(|(key, value)| json!([encode_value(key), encode_value(value)])).collect::<Vec<_>>()})
-        }
+        Value::Map(map) => encode_map(map),
         Value::Float(number) if !number.is_finite() => json!({"float": number.to_string()}),
         plain => plain.to_json(),
     }
+}
+
+/// Encodes a dictionary. If it has unknown entries, it is tagged `partial` instead of `map`.
+fn encode_map(map: &Map) -> Json {
+    let mut tag = "map";
+    let mut pairs = Vec::with_capacity(map.len());
+    for (key, value) in map {
+        let encoded = match blocking_unknown(value) {
+            Some(label) => {
+                tag = "partial";
+                tagged("unknown", label.into())
+            }
+            None => encode_value(value),
+        };
+        pairs.push(pair(encode_value(key), encoded));
+    }
+    tagged(tag, Json::Array(pairs))
 }
 
 /// Decodes JSON from Python to a value: the inverse of `encode_value`.
@@ -111,6 +162,9 @@ fn decode_value(json: &Json) -> Value {
         Json::Array(items) => Value::list(items.iter().map(decode_value)),
         Json::Object(tagged) if tagged.contains_key("secret") => {
             decode_value(&tagged["secret"]).into_secret()
+        }
+        Json::Object(tagged) if tagged.contains_key("unknown") => {
+            Value::unknown(tagged["unknown"].as_str().unwrap_or_default())
         }
         Json::Object(tagged) => match (
             tagged.get("map").and_then(Json::as_array),

@@ -1,28 +1,39 @@
 //! The Python helper processes: a shared one, started on first use, and one for each concurrently
-//! running action.
+//! running action, which are forked from a server.
 
 use super::messages::{self, HelperMessage};
 use super::stand_ins::{self, is_package};
-use super::{PluginError, RequestHandler, base_dirs, modules};
+use super::{Kind, PluginError, RequestHandler, base_dirs, modules};
 use crate::collections::installed;
 use protocol::value::Value;
 use serde_json::Value as Json;
 use std::cell::RefCell;
+use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::process::{Child, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 /// The Python side of the protocol. It is sent as the first line of the process's input.
 const SCRIPT: &str = include_str!("helper.py");
+/// The Python modules that the script imports, by name.
+const SCRIPT_MODULES: [(&str, &str); 4] = [
+    ("engine_fork", include_str!("helper/fork.py")),
+    ("engine_loaders", include_str!("helper/loaders.py")),
+    ("engine_objects", include_str!("helper/objects.py")),
+    ("engine_views", include_str!("helper/views.py")),
+];
 /// Bootstrap code that reads that line unbuffered, so that it consumes no further input.
 const BOOTSTRAP: &str = "import json; script, sources, fetched = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
 
 /// A running Python process that loads and calls plugins.
 pub(super) struct PythonHelper {
-    process: Child,
-    input: ChildStdin,
-    output: BufReader<ChildStdout>,
+    /// `None` for a child of the fork server.
+    process: Option<Child>,
+    input: File,
+    output: BufReader<File>,
 }
 
 /// The shared process, while it is idle.
@@ -71,14 +82,40 @@ pub(super) fn send_action_request(
     let lock_pool = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = lock_pool().pop();
     let (helper, reply) =
-        idle.map_or_else(|| PythonHelper::start(path), Ok)?.run_request(request, handler);
+        idle.map_or_else(|| start_action_process(path), Ok)?.run_request(request, handler);
     if !matches!(reply, Err(PluginError::NoPython(_))) {
         lock_pool().push(helper);
     }
     reply
 }
 
+/// The process that action processes are forked from. It imports plugins, but runs none.
+static FORK_SERVER: Mutex<Option<PythonHelper>> = Mutex::new(None);
+
+/// Starts a process for the action plugin in `path`. Importing Ansible's library takes most of a
+/// process's time and memory, so the fork server does that once for all of them.
+fn start_action_process(path: &Path) -> Result<PythonHelper, PluginError> {
+    let mut idle = FORK_SERVER.lock().unwrap_or_else(PoisonError::into_inner);
+    let server = idle.take().map_or_else(|| PythonHelper::start(path), Ok)?;
+    let (server, reply) = server.run_request(&messages::fork_request(path), &mut |_| Ok(None));
+    *idle = Some(server).filter(|_| !matches!(reply, Err(PluginError::NoPython(_))));
+    drop(idle);
+    if let Ok(Value::Str(socket)) = reply
+        && let Ok(forked) = PythonHelper::connect(&socket)
+    {
+        return Ok(forked);
+    }
+    // If the plugin cannot be imported, the new process reports why.
+    PythonHelper::start(path)
+}
+
 impl PythonHelper {
+    /// Connects to a child of the fork server.
+    fn connect(socket: &str) -> std::io::Result<PythonHelper> {
+        let input = File::from(OwnedFd::from(UnixStream::connect(socket)?));
+        Ok(PythonHelper { process: None, output: BufReader::new(input.try_clone()?), input })
+    }
+
     /// Starts a Python helper process that can import the collections found from `search_from`.
     pub(super) fn start(search_from: &Path) -> Result<PythonHelper, PluginError> {
         let python = installed::ansible_installation()
@@ -107,12 +144,17 @@ impl PythonHelper {
         let mut process =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(start_error)?;
         match (process.stdin.take(), process.stdout.take()) {
-            (Some(mut input), Some(output)) => {
-                let sources: Vec<_> =
-                    stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
-                writeln!(input, "{}", serde_json::json!([SCRIPT, sources, fetched]))
-                    .map_err(start_error)?;
-                Ok(PythonHelper { process, input, output: BufReader::new(output) })
+            (Some(input), Some(output)) => {
+                let mut input = File::from(OwnedFd::from(input));
+                let output = BufReader::new(File::from(OwnedFd::from(output)));
+                let sources: Vec<_> = stand_ins::all()
+                    .copied()
+                    .chain(SCRIPT_MODULES)
+                    .map(|(name, text)| (name, (text, is_package(name))))
+                    .collect();
+                let line = format!("{}\n", serde_json::json!([SCRIPT, sources, fetched]));
+                input.write_all(line.as_bytes()).map_err(start_error)?;
+                Ok(PythonHelper { process: Some(process), input, output })
             }
             _ => Err(PluginError::NoPython("its stdin and stdout are not available".into())),
         }
@@ -138,16 +180,18 @@ impl PythonHelper {
         let reply = match received {
             Ok(HelperMessage::Value(value)) => Ok(value),
             Ok(HelperMessage::Error { summary, line }) => Err(PluginError::Raised(summary, line)),
-            Ok(HelperMessage::Request(_) | HelperMessage::FindModule(_)) => {
-                Err(PluginError::NoPython("its request cannot be answered".into()))
-            }
+            Ok(
+                HelperMessage::Request(_)
+                | HelperMessage::FindModule(_)
+                | HelperMessage::FindLookup(_),
+            ) => Err(PluginError::NoPython("its request cannot be answered".into())),
             Err(plugin_error) => Err(plugin_error),
         };
         (self, reply)
     }
 
-    /// Sends a message and reads the response. Requests for a module's file are answered here,
-    /// since they do not depend on the task.
+    /// Sends a message and reads the response. Requests for a module's or lookup's file are
+    /// answered here, since they do not depend on the task.
     fn exchange(&mut self, message: &Json) -> Result<HelperMessage, PluginError> {
         self.send(message)?;
         loop {
@@ -156,6 +200,12 @@ impl PythonHelper {
                 Some(HelperMessage::FindModule(name)) => {
                     let file = modules::find(&name).map(|file| Value::str(file.to_string_lossy()));
                     self.send(&messages::encode_reply(&Ok(file)))?;
+                }
+                Some(HelperMessage::FindLookup(name)) => {
+                    let file = super::find(Kind::Lookup, &name, false)
+                        .map(|found| found.map(|plugin| Value::str(plugin.path.to_string_lossy())))
+                        .map_err(|error| error.summary);
+                    self.send(&messages::encode_reply(&file))?;
                 }
                 Some(reply) => return Ok(reply),
                 None => {
@@ -167,9 +217,8 @@ impl PythonHelper {
 
     /// Sends a line.
     pub(super) fn send(&mut self, message: &Json) -> Result<(), PluginError> {
-        writeln!(self.input, "{message}")
-            .and_then(|()| self.input.flush())
-            .map_err(|_| self.exit_error())
+        // Formatting straight into the pipe would make a system call for each token.
+        self.input.write_all(format!("{message}\n").as_bytes()).map_err(|_| self.exit_error())
     }
 
     /// Reads a line.
@@ -183,8 +232,11 @@ impl PythonHelper {
 
     /// Waits for the Python process to exit and returns the error with its exit status.
     fn exit_error(&mut self) -> PluginError {
+        let Some(process) = &mut self.process else {
+            return PluginError::NoPython("Python exited".into());
+        };
         let exit_status =
-            self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
+            process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
         PluginError::NoPython(format!("Python exited ({exit_status})"))
     }
 }

@@ -117,6 +117,12 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                 }
                 arguments::reject_unknown_keywords(name, &call)
                     .map_err(|e| filter_error(name, e))?;
+                if *name == "json_query"
+                    && let Some(found) =
+                        json_query::query_variables(&call).map_err(|e| filter_error(name, e))?
+                {
+                    return Ok(to_jinja(found));
+                }
                 let value = to_plain_data(&call.value)?;
                 let value = if needs_python_str(name, &call.value) {
                     Value::from(text_of(&call.value)?)

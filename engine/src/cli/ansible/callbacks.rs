@@ -3,6 +3,7 @@
 
 use super::doc::plugin_options;
 use crate::cli::setup::config::Config;
+use inventory::{Inventory, Var};
 use playbook::library;
 use report::ansible::JobEvents;
 use report::listeners::{
@@ -36,8 +37,13 @@ pub(crate) struct RunInfo {
 }
 
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
-/// Returns the event stream that feeds them, or `None` if there are none.
-pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<JobEvents> {
+/// Returns the event stream that feeds them, or `None` if there are none. `variables` is
+/// called only for Python callbacks; see [`describe_variables`].
+pub(crate) fn start_callbacks(
+    config: &Config,
+    run_info: &RunInfo,
+    variables: impl FnOnce() -> Json,
+) -> Option<JobEvents> {
     let mut listeners: Vec<Box<dyn Listener>> =
         JobEvents::runner_listener().filter(|_| run_info.may_replace_stdout).into_iter().collect();
     let stdout_callback = config
@@ -86,9 +92,12 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
     listeners.extend(
         configured_notifications(config).map(|notices| Box::new(notices) as Box<dyn Listener>),
     );
-    let run_info_json = json!({
+    let mut run_info_json = json!({
         "verbosity": run_info.verbosity, "colour": run_info.colour, "playbook": run_info.playbook, "arguments": run_info.arguments,
     });
+    if !python_callbacks.is_empty() {
+        run_info_json["variables"] = variables();
+    }
     // Added last, so that their output appears where the built-in output would.
     listeners.extend(
         PythonCallbacks::start(&python_callbacks, is_stdout_callback, &run_info_json)
@@ -96,6 +105,22 @@ pub(crate) fn start_callbacks(config: &Config, run_info: &RunInfo) -> Option<Job
     );
     listeners.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
     JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), listeners)
+}
+
+/// Describes the variables that Python callbacks can read: extra variables, and those that the
+/// inventory itself sets on groups. They are not rendered, and nothing decrypted is included.
+pub(crate) fn describe_variables(inventory: &Inventory, extra_vars: playbook::Vars) -> Json {
+    let describe = |name: &str, variable: &Var| {
+        let is_decrypted = matches!(variable, Var::Source(node) if node.place().source.is_secret());
+        let value = if is_decrypted { variable.raw().into_secret() } else { variable.raw() };
+        (name.to_owned(), value.redacted().to_json())
+    };
+    let groups = inventory.groups.iter().map(|(name, group)| {
+        let variables = group.vars.iter().map(|(name, variable)| describe(name, variable));
+        (name.clone(), Json::Object(variables.collect()))
+    });
+    let extra = extra_vars.into_iter().map(|(name, node)| describe(&name, &Var::Source(node)));
+    json!({"groups": Json::Object(groups.collect()), "extra": Json::Object(extra.collect())})
 }
 
 /// Returns a callback's name without its collection.

@@ -123,7 +123,9 @@ impl Options {
         let events = if only_lists {
             None
         } else {
-            callbacks::start_callbacks(&config, &self.run_info(&config))
+            callbacks::start_callbacks(&config, &self.run_info(&config), || {
+                session.callback_variables()
+            })
         };
         let ansible_output =
             AnsibleOutput::new(self.style(&config), open_console(&config), colour_mode(&config))
@@ -197,6 +199,7 @@ impl Options {
             "args": self.playbook.playbooks, "check": self.check, "diff": self.diff, "verbosity": self.connection.verbose,
             "tags": self.playbook.tags, "skip_tags": self.playbook.skip_tags, "subset": self.hosts.limit, "inventory": self.hosts.inventory,
             "forks": self.connection.forks, "become": self.connection.becomes, "remote_user": self.connection.user,
+            "extra_vars": self.playbook.extra_vars,
         });
         let playbook = self.playbook.playbooks.first().cloned().unwrap_or_default();
         RunInfo {

@@ -10,7 +10,7 @@ use super::playbooks::{
 };
 use super::settings::resolve_run_options;
 use super::unsupported;
-use crate::cli::ansible::callbacks::{RunInfo, start_callbacks};
+use crate::cli::ansible::callbacks::{RunInfo, describe_variables, start_callbacks};
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::files::project::Project;
@@ -559,10 +559,20 @@ impl Session {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
             verbosity: self.verbosity,
             colour: Paint::stdout().colour,
-            arguments: serde_json::json!({"args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit}),
+            arguments: serde_json::json!({
+                "args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit,
+                "inventory": self.inventory_sources, "extra_vars": self.playbook.extra_vars,
+            }),
             may_replace_stdout: false,
         };
-        start_callbacks(&Config::read(), &run_info).map(JobEventEmitter::new)
+        start_callbacks(&Config::read(), &run_info, || self.callback_variables())
+            .map(JobEventEmitter::new)
+    }
+
+    /// Describes the variables that Python callbacks can read.
+    pub(crate) fn callback_variables(&self) -> serde_json::Value {
+        // The run itself reports extra variables that cannot be read.
+        describe_variables(&self.inventory, self.extra_var_definitions().unwrap_or_default())
     }
 
     /// Creates a run that reports to `observer`, without starting it: an apply if `is_apply`, or

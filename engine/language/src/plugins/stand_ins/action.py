@@ -1,13 +1,23 @@
 """What actions are made of: they run on the controller, and have the program that runs them do the work on hosts."""
+import contextlib
 import copy
+import importlib
+import json
 import os
 import shlex
+import tempfile
 from collections.abc import Mapping
 
-from __main__ import Files, Templar, Variables, found, program
+import engine_loaders
+import engine_objects
+from __main__ import Templar, data_loader, encoded, found, program
+from engine_views import variables
 
 from ansible.errors import AnsibleActionFail, AnsibleActionSkip, AnsibleError
 from ansible.utils.display import Display
+
+# Larger files are sent to the host at once, instead of being held in memory.
+MAX_HELD_BYTES = 16 * 1024 * 1024
 
 
 class Told:
@@ -37,19 +47,96 @@ class Task(Told):
         return program.ask('folders', '')
 
 
+class Role(Told):
+    """The role of the task."""
+
+    def get_name(self, include_role_fqcn: bool = True) -> str:
+        return '.'.join(filter(None, [include_role_fqcn and self._role_collection, self._role_name]))
+
+
+class TemporaryDirectory:
+    """An action's directory on the host.
+
+    Most actions only put a file there for the `copy` module. The files therefore stay on the controller until something else needs
+    them, which lets a plan show the copy.
+    """
+
+    def __init__(self) -> None:
+        self.path = '/tmp/engine-action-' + os.urandom(12).hex()
+        self.exists = False
+        # The contents of the files that were not sent yet, by their path on the host.
+        self.files = {}
+
+    def send(self) -> None:
+        """Creates the directory and its files on the host."""
+        if not self.exists:
+            made = run_line('mkdir -m 700 ' + self.path)
+            if made['rc'] != 0:
+                raise AnsibleError('Failed to create temporary directory: %s' % made['stderr'])
+            self.exists = True
+        files, self.files = self.files, {}
+        for path, content in files.items():
+            with local_file(content, 'source') as source:
+                must('copy', {'src': source, 'dest': path, 'mode': '0700'})
+
+
+# The directory of the running action, once it has asked for one.
+temporary = None
+
+
+@contextlib.contextmanager
+def local_file(content: bytes, name: str):
+    """Yields the path of a temporary file on the controller."""
+    with tempfile.TemporaryDirectory() as directory:
+        path = os.path.join(directory, name)
+        with open(path, 'wb') as file:
+            file.write(content)
+        yield path
+
+
+def request(kind: str, name: str, args: dict) -> dict:
+    """Runs an action or a module, after sending the temporary directory if the arguments refer to it."""
+    if temporary and temporary.path in json.dumps(encoded(args)):
+        temporary.send()
+    return program.ask(kind, name, args)
+
+
+def put(content: bytes, path: str) -> None:
+    """Writes a file on the host."""
+    if temporary and os.path.dirname(path) == temporary.path and not temporary.exists:
+        temporary.files[path] = content
+        return
+    with local_file(content, 'source') as source:
+        must('copy', {'src': source, 'dest': path, 'mode': '0700'})
+
+
+def run_module(name: str, args: dict) -> dict:
+    """Runs a module. `copy` and `file` also accept the name of the file to use if their target is a directory."""
+    short_name = name.replace('ansible.builtin.', '', 1).replace('ansible.legacy.', '', 1)
+    basename = args.pop('_original_basename', None) if short_name in ('copy', 'file') else None
+    if short_name == 'copy' and temporary and args.get('src') in temporary.files and args.get('mode') != 'preserve':
+        with local_file(temporary.files[args['src']], os.path.basename(basename or args['src'])) as source:
+            return request('action', 'ansible.builtin.copy', dict(args, src=source, remote_src=False))
+    target = next((key for key in ('dest', 'path', 'name') if args.get(key)), None)
+    if basename and target and args.get('state') not in ('link', 'absent'):
+        is_new_directory = short_name == 'copy' and args[target].endswith('/')
+        if is_new_directory or request('module', 'stat', {'path': args[target], 'follow': True}).get('stat', {}).get('isdir'):
+            args[target] = os.path.join(args[target], basename)
+    return request('module', name, args)
+
+
 class Shell:
     """The shell of the host."""
 
     SHELL_FAMILY = 'sh'
     _IS_WINDOWS = False
-    _made = None
 
     @property
     def tmpdir(self):
         """A directory of the action's own on the host, made when it is first wanted."""
-        if self._made is None:
-            self._made = command('mktemp -d')['stdout'].strip()
-        return self._made
+        global temporary
+        temporary = temporary or TemporaryDirectory()
+        return temporary.path
 
     def join_path(self, *parts):
         return os.path.join(*parts)
@@ -88,18 +175,22 @@ class Connection:
         return done['rc'], done['stdout'].encode(), done['stderr'].encode()
 
     def put_file(self, in_path, out_path):
-        must('copy', {'src': os.path.abspath(in_path), 'dest': out_path, 'mode': '0700'})
+        if temporary and os.path.dirname(out_path) == temporary.path and os.path.getsize(in_path) <= MAX_HELD_BYTES:
+            with open(in_path, 'rb') as file:
+                put(file.read(), out_path)
+        else:
+            must('copy', {'src': os.path.abspath(in_path), 'dest': out_path, 'mode': '0700'})
 
     def fetch_file(self, in_path, out_path):
         must('fetch', {'src': in_path, 'dest': os.path.abspath(out_path), 'flat': True})
 
     def get_option(self, option, hostvars=None):
-        return Variables().get('ansible_' + option)
+        return variables().get('ansible_' + option)
 
 
 def must(name, args):
     """Does a part of the work that has to succeed."""
-    done = program.ask('action', name, args)
+    done = request('action', name, args)
     if done.get('failed'):
         raise AnsibleError(done.get('msg') or '%s failed' % name)
     return done
@@ -107,6 +198,12 @@ def must(name, args):
 
 def command(line, data=None, executable=None, chdir=None):
     """What a line of the host's shell says, whatever it exits with."""
+    if temporary:
+        temporary.send()
+    return run_line(line, data, executable, chdir)
+
+
+def run_line(line, data=None, executable=None, chdir=None):
     args = {'_raw_params': line, 'executable': executable, 'chdir': chdir, 'strip_empty_ends': False}
     if data is not None:
         args.update(stdin=data, stdin_add_newline=False)
@@ -150,7 +247,7 @@ class ActionBase:
 
     def _execute_module(self, module_name=None, module_args=None, tmp=None, task_vars=None, wrap_async=False, **others):
         args = dict(self._task.args if module_args is None else module_args)
-        return program.ask('module', module_name or self._task.action, args)
+        return run_module(module_name or self._task.action, args)
 
     def _low_level_execute_command(self, cmd, sudoable=True, in_data=None, executable=None, encoding_errors=None, chdir=None):
         done = command(cmd, in_data, executable, chdir)
@@ -163,19 +260,16 @@ class ActionBase:
         return self.TRANSFERS_FILES
 
     def _remove_tmp_path(self, tmp_path, force=False):
-        shell = self._connection._shell
-        if tmp_path and tmp_path == shell._made:
-            command('rm -rf %s' % shlex.quote(tmp_path))
-            shell._made = None
+        if temporary and tmp_path == temporary.path:
+            remove_temporary_directory()
 
     def _transfer_file(self, local_path, remote_path):
         self._connection.put_file(local_path, remote_path)
         return remote_path
 
     def _transfer_data(self, remote_path, data):
-        import json
         text = json.dumps(data) if isinstance(data, dict) else data
-        must('copy', {'content': text, 'dest': remote_path, 'mode': '0700'})
+        put(text if isinstance(text, bytes) else text.encode('utf-8', 'surrogateescape'), remote_path)
         return remote_path
 
     def _fixup_perms2(self, remote_paths, remote_user=None, execute=True):
@@ -186,10 +280,10 @@ class ActionBase:
         if not path.startswith('~'):
             return path
         user, slash, rest = path.partition('/')
-        return command('echo %s' % user)['stdout'].strip() + slash + rest
+        return run_line('echo %s' % user)['stdout'].strip() + slash + rest
 
     def _execute_remote_stat(self, path, all_vars=None, follow=False, tmp=None, checksum=True):
-        done = program.ask('module', 'stat', {'path': path, 'follow': follow, 'get_checksum': checksum})
+        done = request('module', 'stat', {'path': path, 'follow': follow, 'get_checksum': checksum})
         if done.get('failed'):
             raise AnsibleError('Failed to get information on remote file (%s): %s' % (path, done.get('msg')))
         return dict({'checksum': '1' if not done['stat']['exists'] else ''}, **done['stat'])
@@ -205,7 +299,7 @@ class ActionBase:
 
     def _get_diff_data(self, destination, source, task_vars=None, content=None, source_file=True):
         """Both texts, as results show them."""
-        there = program.ask('module', 'slurp', {'path': destination}) if self._remote_file_exists(destination) else {}
+        there = request('module', 'slurp', {'path': destination}) if self._remote_file_exists(destination) else {}
         import base64
         after = source
         if source_file:
@@ -227,36 +321,43 @@ def native(name):
     def run(self, tmp=None, task_vars=None):
         if name == 'normal':
             return self._execute_module(task_vars=task_vars)
-        return program.ask('action', name, self._task.args)
+        return request('action', name, self._task.args)
 
     return type('ActionModule', (ActionBase,), {'run': run, '_supports_async': True})
 
 
-class Actions:
-    """Actions by name."""
+def remove_temporary_directory() -> None:
+    global temporary
+    removed, temporary = temporary, None
+    if removed and removed.exists:
+        run_line('rm -rf ' + removed.path)
 
-    def get(self, name, task=None, connection=None, play_context=None, loader=None, templar=None, shared_loader_obj=None, **others):
-        return native(name)(task, connection, play_context, loader, templar, shared_loader_obj)
 
-
-class ActionLoader:
-    action_loader = Actions()
+def task_and_play(keywords: dict, play: dict, loader: object) -> tuple:
+    """Returns the task and the play context: Ansible's own objects if they are available, or else their replacements."""
+    role = keywords.pop('role')
+    role = role and {'_role_name': role['name'], '_role_path': role['path'], '_role_collection': role['collection']}
+    if engine_loaders.has_core():
+        return engine_objects.task(keywords, role and engine_objects.role(role), loader), engine_objects.play_context(play)
+    return Task(dict(keywords, _role=role and Role(role))), Told(play)
 
 
 def carried_out(module, told):
     """What the action of a module makes of a task."""
-    task, play = Task(told['task']), Told(told['play'])
-    action = module.ActionModule(task, Connection(told['play']), play, Files(), Templar(), ActionLoader())
+    loader, shared_loaders = data_loader(), importlib.import_module(engine_loaders.LOADER_MODULE)
+    task, play = task_and_play(told['task'], told['play'], loader)
+    action = module.ActionModule(task, Connection(told['play']), play, loader, Templar(), shared_loaders)
     try:
-        result = action.run(task_vars=Variables())
+        result = action.run(task_vars=variables())
         if not isinstance(result, Mapping):
             raise TypeError('returned %s instead of %s' % (type(result), dict))
-        return result
+        return dict(result)
     except (AnsibleActionFail, AnsibleActionSkip) as stopped:
         # Since ansible-core 2.19, the exception's result has neither the status nor the message.
         status = 'skipped' if isinstance(stopped, AnsibleActionSkip) else 'failed'
         return {**stopped.result, status: True, 'msg': stopped.message}
     finally:
-        if action._connection._shell._made:
-            action._remove_tmp_path(action._connection._shell._made)
-        action.cleanup()
+        try:
+            action.cleanup()
+        finally:
+            remove_temporary_directory()

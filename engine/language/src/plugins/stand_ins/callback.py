@@ -133,6 +133,11 @@ class Host(Named):
         super().__init__(name, address=name, vars={}, groups=[], _uuid=name)
 
 
+class Group(Named):
+    def get_vars(self, *args: object, **named: object) -> dict[str, Any]:
+        return dict(self.vars)
+
+
 class Task(Named):
     def __init__(self, data: Event) -> None:
         role = data.get('role')
@@ -151,9 +156,13 @@ class Task(Named):
 class Play(Named):
     def __init__(self, data: Event) -> None:
         super().__init__(data.get('name', ''), _uuid=data.get('play_uuid'), hosts=data.get('pattern'), vars={}, roles=[], strategy='linear')
+        variables = about.get('variables', {})
+        groups = {name: Group(name, vars=values) for name, values in variables.get('groups', {}).items()}
+        extra_vars = variables.get('extra', {})
+        self._variable_manager = Named('', extra_vars=extra_vars, _extra_vars=extra_vars, _inventory=Named('', groups=groups))
 
     def get_variable_manager(self) -> Named:
-        return Named('', extra_vars={}, _extra_vars={})
+        return self._variable_manager
 
     def get_tasks(self) -> list[Task]:
         return []
@@ -378,7 +387,8 @@ def plugins(_: str, given: dict[str, Any], load: Callable[[str, str], Any]) -> N
     import ansible.utils.display
     from ansible import context
     about.update(given)
-    context.CLIARGS = given.get('arguments') or {}
+    arguments = given.get('arguments') or {}
+    context.CLIARGS = {name: tuple(value) if isinstance(value, list) else value for name, value in arguments.items()}
     sys.stdout, sys.stderr = Stream('say'), Stream('complain')
     if not hasattr(ansible.utils.display.Display, 'banner'):
         ansible.utils.display.Display = Display

@@ -1,20 +1,23 @@
 //! Calls users' filters, tests and lookups from templates, and handles the requests that they make
 //! while running.
 
+mod arguments;
+
 use super::{evaluate, files};
 use crate::collections::{plugin_names, redirects};
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
 use crate::offline::{self, Cause, CauseKind};
-use crate::plugins::{self, Kind, Plugin, PluginRequest};
+use crate::plugins::{self, Argument, Kind, Plugin, PluginRequest};
 use crate::source::SourceLocation;
 use crate::template::scope::{cache, speculation};
 use crate::template::values::call_arguments::Call;
-use crate::template::values::convert::{to_jinja, to_plain_data};
+use crate::template::values::convert::{to_data, to_jinja, to_plain_data};
 use crate::template::values::errors::{
     from_diagnostic, plugin_error, template_error, to_diagnostic,
 };
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
+use arguments::{to_argument, to_plugin_data};
 use indexmap::IndexMap;
 use minijinja::{Error, ErrorKind as JinjaErrorKind, Value as JinjaValue};
 use protocol::value::Value;
@@ -194,9 +197,8 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
             .err()
             .unwrap_or_else(|| Error::from(JinjaErrorKind::UndefinedError)));
     }
-    let mut args = vec![to_plain_data(&call.value)?];
-    args.extend(call.positional_data()?);
-    run(&plugin, name, &args, call).map(to_jinja)
+    let args = std::iter::once(&call.value).chain(&call.positional).map(to_argument);
+    run_with_views(&plugin, name, &args.collect::<Result<Vec<_>, _>>()?, call).map(to_jinja)
 }
 
 /// Runs a plugin with `args` and the call's keyword arguments.
@@ -204,6 +206,16 @@ pub(crate) fn run(
     plugin: &Plugin,
     name: &str,
     args: &[Value],
+    call: &Call,
+) -> Result<Value, Error> {
+    let args = args.iter().map(|value| to_plugin_data(value.clone()).map(Argument::Data));
+    run_with_views(plugin, name, &args.collect::<Result<Vec<_>, _>>()?, call)
+}
+
+fn run_with_views(
+    plugin: &Plugin,
+    name: &str,
+    args: &[Argument],
     call: &Call,
 ) -> Result<Value, Error> {
     // A plugin can read anything and return a different result each time.
@@ -217,7 +229,7 @@ pub(crate) fn run(
     let kwargs = call
         .named
         .iter()
-        .map(|(name, value)| Ok((name.clone(), to_plain_data(value)?)))
+        .map(|(name, value)| Ok((name.clone(), to_argument(value)?)))
         .collect::<Result<Vec<_>, Error>>()?;
     taint::require_known(&format!("the {} `{name}`", plugin.kind.as_str()))?;
     let frame = Frame::current();
@@ -230,8 +242,11 @@ pub(crate) fn run(
         }),
         None => Ok(None),
     };
-    let result = plugin.call(args, &kwargs, &mut handler);
-    // If the plugin requested an unknown value, its result is unknown, whatever it returned.
+    let result = plugin.call_with_views(args, &kwargs, &mut handler);
+    // If the plugin read or requested an unknown value, its result is unknown, whatever it returned.
+    if let Ok(Value::Unknown(label)) = &result {
+        taint::mark_unknown(label);
+    }
     taint::require_known(&format!("the {} `{name}`", plugin.kind.as_str()))?;
     result.map_err(|diagnostic| {
         plugin_error(plugin.kind.as_str(), name, from_diagnostic(*diagnostic))
@@ -246,7 +261,7 @@ pub(crate) fn handle_plugin_request(
 ) -> Result<Option<Value>, Error> {
     match request {
         PluginRequest::Variable(path) => {
-            variable_at(&path, frame)?.map(|found| to_plain_data(&found)).transpose()
+            variable_at(&path, frame)?.map(|found| to_plugin_data(to_data(&found)?)).transpose()
         }
         PluginRequest::Names(path) if path.is_empty() => {
             Ok(Some(Value::list(frame.names().into_iter().map(Value::from))))
@@ -281,11 +296,11 @@ pub(crate) fn handle_plugin_request(
             let rendered = match options.as_slice() {
                 [] => evaluate::evaluate(&text, &location, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic))
-                    .and_then(|v| to_plain_data(&v)),
+                    .and_then(|v| to_data(&v)),
                 options => files::render_file(&text, options, &location, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic)),
             };
-            rendered.map(Some)
+            rendered.and_then(to_plugin_data).map(Some)
         }
         PluginRequest::Work(..) => {
             Err(template_error("only action plugins can run operations on hosts"))
@@ -333,5 +348,5 @@ fn call_through_template(
     let location = SourceLocation::synthetic("a plugin's call");
     evaluate::evaluate(&text, &location, &frame.with_variables(variables))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
-        .and_then(|value| to_plain_data(&value))
+        .and_then(|value| to_plugin_data(to_data(&value)?))
 }

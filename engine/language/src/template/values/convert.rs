@@ -198,7 +198,11 @@ pub(crate) fn to_data_skipping_undefined(value: &JinjaValue) -> Result<Value, Er
 /// Converts a template value to plain data for a filter, with secrets revealed. Fails if it is
 /// undefined. An unknown part aborts the filter, and a secret part makes the result secret.
 pub(crate) fn to_plain_data(value: &JinjaValue) -> Result<Value, Error> {
-    let value = to_data(value)?;
+    into_plain_data(to_data(value)?)
+}
+
+/// Like [`to_plain_data`], for a value that is data already.
+pub(crate) fn into_plain_data(value: Value) -> Result<Value, Error> {
     if let Some(label) = value.first_unknown() {
         return Err(taint::unknown_error(label));
     }

@@ -420,6 +420,12 @@ impl Object for HostVars {
     }
 }
 
+/// Returns true for `hostvars`, its entries and `vars`.
+pub(crate) fn is_scope(value: &JinjaValue) -> bool {
+    value.downcast_object_ref::<HostVars>().is_some()
+        || value.downcast_object_ref::<ScopeDict>().is_some()
+}
+
 /// Returns Ansible's type name for `hostvars` and its entries.
 pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
     let hosts = value.downcast_object_ref::<HostVars>().map(|_| "HostVars");

@@ -11,10 +11,10 @@ use crate::apply::module::{external, run_module};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
-use crate::vars::HostScope;
 use crate::vars::prediction::must_not_execute;
+use crate::vars::{HostScope, RoleInstance};
 use language::diagnostic::Result;
-use language::plugins::{ActionOperation, Plugin, PluginRequest};
+use language::plugins::{ActionOperation, Plugin, PluginRequest, blocking_unknown};
 use plan::event::{Changed, Status};
 use playbook::{is_builtin_module, library, short_name, unknown_module_error};
 use protocol::arguments::FromValue;
@@ -91,6 +91,10 @@ async fn run_plugin(
             e.to_string(),
         )))
     });
+    // Python reports that the plugin has read an unknown entry of a dictionary.
+    if let Ok(Value::Unknown(cause)) = &result {
+        state.unknown_reason.get_or_insert_with(|| format!("depends on {cause}"));
+    }
     let redactor = Redactor::of(&state.secrets, ctx.run.templates.vault());
     redactor.redact_result(state.build_result(ctx, scope, &name, result))
 }
@@ -115,6 +119,8 @@ fn plugin_context(
         ("no_log", scope.hidden.into()),
         ("async_val", Value::Int(async_seconds as i64)),
         ("delegate_to", target.delegate.as_deref().map_or(Value::Null, Value::str)),
+        ("tags", Value::list(ctx.inherited.tags.iter().map(Value::str))),
+        ("role", ctx.inherited.role.as_deref().map_or(Value::Null, describe_role)),
     ];
     let (connection_name, address, port, login) = match &target.connection.kind {
         ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
@@ -142,6 +148,16 @@ fn plugin_context(
         ("become_method", text(target.user.as_ref().map(|user| user.method.as_str()))),
     ];
     Ok(vec![("task".into(), Value::map(task)), ("play".into(), Value::map(play))])
+}
+
+/// Describes the role of a task for Python.
+fn describe_role(role: &RoleInstance) -> Value {
+    let path = std::path::absolute(&role.role.path).unwrap_or_else(|_| role.role.path.clone());
+    Value::map([
+        ("name", Value::from(role.short_name())),
+        ("collection", role.collection().map_or(Value::Null, Value::from)),
+        ("path", Value::str(path.to_string_lossy())),
+    ])
 }
 
 impl PluginState {
@@ -189,7 +205,7 @@ impl PluginState {
     /// is known only after apply, marks the task's result as unknown and fails.
     fn require_known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
         let Some(value) = value else { return Ok(None) };
-        if let Some(cause) = value.first_unknown() {
+        if let Some(cause) = blocking_unknown(&value) {
             self.unknown_reason.get_or_insert_with(|| format!("depends on {cause}"));
             return Err("known only after apply".into());
         }

@@ -1,6 +1,7 @@
 //! The `json_query` filter: JMESPath (jmespath.org/specification.html).
 
 mod parser;
+mod variables;
 
 use crate::python::order::compare_values;
 use crate::template::values::call_arguments::{DataFilter, to_float};
@@ -8,6 +9,7 @@ use crate::template::values::errors::template_error;
 use minijinja::Error;
 use parser::parse;
 use protocol::value::{Map, Value};
+pub(crate) use variables::query_variables;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("json_query", |v, c| {
     let text =
