@@ -144,7 +144,7 @@ fn reading_an_unknown_fact_makes_the_result_unknown() {
     let tasks = expressions.iter().map(|expression| write_task("out", expression));
     for task in tasks.chain([action_task("ansible_facts, memory_mb, real, free")]) {
         let text = project(true, &task).run(2, PLAN);
-        assert!(text.contains("the fact ") && !text.contains("fallback"), "{task}\n{text}");
+        assert!(text.contains("known after apply") && !text.contains("fallback"), "{task}\n{text}");
     }
 }
 

@@ -477,7 +477,12 @@ def load(kind, path):
         spec = importlib.util.spec_from_file_location(name, path)
         module = importlib.util.module_from_spec(spec)
         sys.modules[name] = module
-        spec.loader.exec_module(module)
+        try:
+            spec.loader.exec_module(module)
+        except BaseException:
+            # Ansible's loaders would take the incomplete module for the plugin.
+            del sys.modules[name]
+            raise
         modules[path] = module
     return modules[path]
 
@@ -579,7 +584,7 @@ if fetched and sys.version_info >= (3, 9):
         sys.meta_path.insert(0, FetchedLibrary())
 # What is installed is found first; but actions do their work through the program, wherever they run, and callbacks hear from it.
 sys.meta_path.insert(0, StandIns('ansible.plugins.action', 'ansible.plugins.callback'))
-sys.meta_path[1:1] = [loaders.CollectionPackages(), loaders.PluginLoaders()]
+sys.meta_path[1:1] = [loaders.CollectionPackages(), loaders.PluginLoaders(), loaders.TemplateModule()]
 sys.meta_path.append(StandIns())
 views.register_with_yaml()
 program.serve()

@@ -11,7 +11,7 @@ import types
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from engine_views import added_variables
+from engine_views import View, added_variables
 
 from __main__ import program
 
@@ -126,6 +126,32 @@ class PluginLoaders:
         if initialize:
             initialize(list(collection_roots))
         connect_loaders(module)
+
+
+def connect_templar(module: types.ModuleType) -> None:
+    """Makes Ansible's `Templar` leave views to the engine's. It would reject them, or copy them and treat their data as templates."""
+    from __main__ import Templar
+
+    def create(kind: type, loader: object = None, variables: object = None, *args: Any, **named: Any) -> Any:
+        return Templar(loader, variables) if kind is module.Templar and isinstance(variables, View) else object.__new__(kind)
+
+    module.Templar.__new__ = staticmethod(create)
+
+
+class TemplateModule:
+    """Imports Ansible's `ansible.template`, and connects it to the engine."""
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> Any:
+        spec: Any = importlib.machinery.PathFinder.find_spec(name, path) if name == 'ansible.template' else None
+        if spec:
+            execute = spec.loader.exec_module
+
+            def execute_and_connect(module: types.ModuleType) -> None:
+                execute(module)
+                connect_templar(module)
+
+            spec.loader.exec_module = execute_and_connect
+        return spec
 
 
 class CollectionPackages:

@@ -57,6 +57,9 @@ def task(keywords: dict[str, Any], task_role: Any, loader: Any) -> Any:
     built._squashed = built._finalized = True
     for name, value in keywords.items():
         setattr(built, name, value)
+    # The engine's name includes the role, which `get_name` adds again.
+    if task_role and built.name.startswith(f'{task_role.get_name()} : '):
+        built.name = built.name.partition(' : ')[2]
     return built
 
 
