@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 import engine_loaders
 import engine_objects
-from __main__ import Templar, data_loader, encoded, found, program
+from __main__ import Templar, data_loader, encoded, found, program, without_secrets
 from engine_views import variables
 
 from ansible.errors import AnsibleActionFail, AnsibleActionSkip, AnsibleError
@@ -76,8 +76,7 @@ class TemporaryDirectory:
             self.exists = True
         files, self.files = self.files, {}
         for path, content in files.items():
-            with local_file(content, 'source') as source:
-                must('copy', {'src': source, 'dest': path, 'mode': '0700'})
+            put(content, path)
 
 
 # The directory of the running action, once it has asked for one.
@@ -107,7 +106,7 @@ def put(content: bytes, path: str) -> None:
         temporary.files[path] = content
         return
     with local_file(content, 'source') as source:
-        must('copy', {'src': source, 'dest': path, 'mode': '0700'})
+        must('copy', {'src': source, 'dest': path, 'mode': '0700', 'decrypt': False})
 
 
 def run_module(name: str, args: dict) -> dict:
@@ -116,7 +115,7 @@ def run_module(name: str, args: dict) -> dict:
     basename = args.pop('_original_basename', None) if short_name in ('copy', 'file') else None
     if short_name == 'copy' and temporary and args.get('src') in temporary.files and args.get('mode') != 'preserve':
         with local_file(temporary.files[args['src']], os.path.basename(basename or args['src'])) as source:
-            return request('action', 'ansible.builtin.copy', dict(args, src=source, remote_src=False))
+            return request('action', 'ansible.builtin.copy', dict(args, src=source, remote_src=False, decrypt=False))
     target = next((key for key in ('dest', 'path', 'name') if args.get(key)), None)
     if basename and target and args.get('state') not in ('link', 'absent'):
         is_new_directory = short_name == 'copy' and args[target].endswith('/')
@@ -177,9 +176,11 @@ class Connection:
     def put_file(self, in_path, out_path):
         if temporary and os.path.dirname(out_path) == temporary.path and os.path.getsize(in_path) <= MAX_HELD_BYTES:
             with open(in_path, 'rb') as file:
-                put(file.read(), out_path)
-        else:
-            must('copy', {'src': os.path.abspath(in_path), 'dest': out_path, 'mode': '0700'})
+                content = file.read()
+            # `get_real_file` leaves decryption to the `copy` below.
+            if not content.startswith(b'$ANSIBLE_VAULT'):
+                return put(content, out_path)
+        must('copy', {'src': os.path.abspath(in_path), 'dest': out_path, 'mode': '0700'})
 
     def fetch_file(self, in_path, out_path):
         must('fetch', {'src': in_path, 'dest': os.path.abspath(out_path), 'flat': True})
@@ -269,7 +270,11 @@ class ActionBase:
 
     def _transfer_data(self, remote_path, data):
         text = json.dumps(data) if isinstance(data, dict) else data
-        put(text if isinstance(text, bytes) else text.encode('utf-8', 'surrogateescape'), remote_path)
+        if isinstance(text, str) and without_secrets(text) != text:
+            # The engine would not recognise registered secrets in a file.
+            must('copy', {'content': text, 'dest': remote_path, 'mode': '0700'})
+        else:
+            put(text if isinstance(text, bytes) else text.encode('utf-8', 'surrogateescape'), remote_path)
         return remote_path
 
     def _fixup_perms2(self, remote_paths, remote_user=None, execute=True):
