@@ -144,6 +144,9 @@ class StandIns:
         self.first = first
 
     def find_spec(self, name, path=None, target=None):
+        # The real `six` provides its submodules through a finder that comes after this one.
+        if name.startswith('ansible.module_utils.six.') and hasattr(sys.modules.get('ansible.module_utils.six'), '_importer'):
+            return None
         if self.source(name) and (not self.first or name.startswith(self.first)):
             return importlib.util.spec_from_loader(name, self, is_package=self.source(name)[1])
 
