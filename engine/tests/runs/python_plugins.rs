@@ -167,7 +167,7 @@ fn variables_that_are_not_read_are_not_rendered() {
           - hostvars | json_query("values(@)[?team=='y' || !port].port") == [2]
           - hostvars | json_query("* | [?contains(url, 'a') && port < `2`].[team, port][]") == ['x', 1]
           - "hostvars | json_query('* | [-1].{t: team, n: length(list)}') == {'t': 'y', 'n': 1}"
-          - hostvars | json_query('sort_by(*.[team, port], &@)[0][0]') == 'x'
+          - hostvars | json_query('max_by(*.[team, port], &[1])[0]') == 'y'
 "#,
     );
     project.write("group_vars/all.yaml", "broken: \"{{ 1 / 0 }}\"\n");
