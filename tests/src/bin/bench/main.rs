@@ -7,6 +7,7 @@ mod directories;
 mod earlier_build;
 mod explain;
 mod fleet;
+mod hostvars;
 mod install;
 mod inventory;
 mod machines;
@@ -20,7 +21,7 @@ mod workloads;
 
 use ::tests::Failure;
 use clap::Parser;
-use connections::{aliases, first_contact, latency, scale, workers};
+use connections::{aliases, first_contact, latency, round_trips, scale, workers};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -69,6 +70,8 @@ enum Benchmark {
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
     },
+    /// Time a filter that receives all of `hostvars`, for 10 and 100 hosts
+    Hostvars,
     /// Time loading a large inventory and half of it, compared with ansible-inventory
     Inventory {
         /// Number of hosts
@@ -133,6 +136,15 @@ enum Benchmark {
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
     },
+    /// Count the round trips per task on three hosts, with the features that large projects use
+    Trips {
+        /// Round-trip latency in milliseconds
+        #[arg(long, default_value_t = 100)]
+        delay: u64,
+        /// Number of tasks
+        #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u16).range(2..))]
+        tasks: u16,
+    },
     /// Compare an apply over the message bus with one over SSH, and time a plan for many hosts
     /// behind workers
     Workers {
@@ -154,7 +166,15 @@ enum Benchmark {
     },
     /// Relay an SSH connection as a ProxyCommand, delaying each chunk by HOLD microseconds
     #[command(hide = true)]
-    Relay { host: String, port: u16, hold: u64, bits_per_second: Option<f64> },
+    Relay {
+        host: String,
+        port: u16,
+        hold: u64,
+        bits_per_second: Option<f64>,
+        /// Append a line for each chunk to this file
+        #[arg(long)]
+        log: Option<PathBuf>,
+    },
 }
 
 fn main() -> ExitCode {
@@ -177,6 +197,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         }
         Some(Benchmark::Explain { hosts }) => explain::measure(*hosts, cli.rounds),
         Some(Benchmark::Folders { files }) => directories::measure(*files),
+        Some(Benchmark::Hostvars) => hostvars::measure(cli.rounds),
         Some(Benchmark::Install { count }) => {
             install::measure(*count, cli.rounds, &peers::ensure_installed()?.join("ansible-galaxy"))
         }
@@ -199,6 +220,9 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             roles::measure(names, cli.rounds, &::tests::python::ansible_bin_dir()?)
         }
         Some(Benchmark::Scale { hosts }) => scale::measure(*hosts),
+        Some(Benchmark::Trips { delay, tasks }) => {
+            round_trips::measure(usize::from(*tasks), Duration::from_millis(*delay))
+        }
         Some(Benchmark::Workers { hosts, workers }) => {
             workers::measure(*hosts, *workers, cli.rounds)
         }
@@ -209,8 +233,9 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 std::thread::park();
             }
         }
-        Some(Benchmark::Relay { host, port, hold, bits_per_second }) => {
-            return latency::relay(host, *port, Duration::from_micros(*hold), *bits_per_second);
+        Some(Benchmark::Relay { host, port, hold, bits_per_second, log }) => {
+            let delay = Duration::from_micros(*hold);
+            return latency::relay(host, *port, delay, *bits_per_second, log.as_deref());
         }
     };
     report::print_results(&rows?, cli.json.as_deref())

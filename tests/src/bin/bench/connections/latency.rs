@@ -1,5 +1,6 @@
 //! Counts a playbook's round trips by dividing the time that a delayed link adds by its latency.
 
+use super::chunk_log::{ChunkLog, Direction};
 use crate::Failure;
 use crate::peers::mitogen_env;
 use crate::report::{Goal, Row, log_duration, median};
@@ -133,12 +134,16 @@ pub(crate) fn relay(
     port: u16,
     delay: Duration,
     rate: Option<f64>,
+    log: Option<&Path>,
 ) -> Result<bool, Failure> {
+    let open = |direction| log.map(|path| ChunkLog::open(path, host, direction, delay)).transpose();
+    let (up_log, down_log) = (open(Direction::ToHost)?, open(Direction::ToController)?);
     let server = TcpStream::connect((host, port))?;
     server.set_nodelay(true)?;
     let (from, to) = (server.try_clone()?, server.try_clone()?);
-    let downstream = thread::spawn(move || forward_delayed(from, std::io::stdout(), delay, rate));
-    forward_delayed(std::io::stdin(), to, delay, rate);
+    let downstream =
+        thread::spawn(move || forward_delayed(from, std::io::stdout(), delay, rate, down_log));
+    forward_delayed(std::io::stdin(), to, delay, rate, up_log);
     let _ = server.shutdown(std::net::Shutdown::Write);
     let _ = downstream.join();
     Ok(true)
@@ -149,11 +154,15 @@ fn forward_delayed(
     mut to: impl Write,
     delay: Duration,
     rate: Option<f64>,
+    mut log: Option<ChunkLog>,
 ) {
     let (sender, in_flight) = channel::<(Instant, Vec<u8>)>();
     thread::spawn(move || {
         let (mut buffer, mut link_free_at) = (vec![0; 64 << 10], Instant::now());
         while let Ok(length @ 1..) = from.read(&mut buffer) {
+            if log.as_mut().is_some_and(|log| log.record().is_err()) {
+                return;
+            }
             // The link transmits one chunk at a time.
             link_free_at = link_free_at.max(Instant::now())
                 + rate.map_or(Duration::ZERO, |rate| {
