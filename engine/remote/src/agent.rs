@@ -6,6 +6,7 @@ pub(super) mod later_packages;
 pub(super) mod overlay_holders;
 mod reader;
 pub(super) mod undeclared;
+mod upcoming_contents;
 
 use super::bootstrap::AgentProcess;
 use super::compression::{Compression, Link};
@@ -32,6 +33,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::BufReader;
 use tokio::sync::{mpsc, oneshot, watch};
+use upcoming_contents::UpcomingContents;
 
 /// Timeouts for an agent to start and to exit.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -112,6 +114,8 @@ struct PendingRequest {
     reply: oneshot::Sender<Result<Completion>>,
     /// Changes reported ahead of the response.
     partial_changes: Vec<Change>,
+    /// The request's entry in `upcoming_contents`.
+    content_hash: Option<String>,
 }
 
 /// The requests that are awaiting a response.
@@ -123,6 +127,7 @@ struct PendingRequests {
     /// Queries that the agent answers immediately, even while it is busy.
     immediate_queries: VecDeque<oneshot::Sender<Result<FromAgent>>>,
     last_request_number: u64,
+    upcoming_contents: UpcomingContents,
     /// Why no more responses will arrive.
     exit_error: Option<Box<Diagnostic>>,
 }
@@ -259,6 +264,8 @@ impl Agent {
             if let Some(end) = &pending.exit_error {
                 return Err(end.clone());
             }
+            let content_hash = upcoming_contents::content_of(&request);
+            content_hash.iter().for_each(|hash| pending.upcoming_contents.add(hash));
             pending.last_request_number += 1;
             let number = pending.last_request_number;
             pending.requests.insert(
@@ -267,6 +274,7 @@ impl Agent {
                     id: std::mem::replace(&mut request.id, number),
                     reply,
                     partial_changes: Vec::new(),
+                    content_hash,
                 },
             );
         }

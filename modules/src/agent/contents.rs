@@ -187,13 +187,17 @@ impl ContentFetcher {
             else {
                 continue;
             };
-            for SmallBlob { hash, data } in all {
-                // A blob that arrived damaged is requested again separately.
-                if digest::content_hash(&data) == hash {
-                    self.cache.insert(&hash, &data.into());
-                }
-            }
+            self.cache_blobs(all);
             return Ok(());
+        }
+    }
+
+    fn cache_blobs(&mut self, blobs: Vec<SmallBlob>) {
+        for SmallBlob { hash, data } in blobs {
+            // A blob that arrived damaged is requested again separately.
+            if digest::content_hash(&data) == hash {
+                self.cache.insert(&hash, &data.into());
+            }
         }
     }
 
@@ -211,6 +215,11 @@ impl ContentFetcher {
         loop {
             let data = match self.chunks.recv().map_err(|_| connection_lost())? {
                 Delivery::Chunk { hash: received, data } if received == hash => data,
+                // The controller adds the content of upcoming requests.
+                Delivery::SmallBlobs(blobs) => {
+                    self.cache_blobs(blobs);
+                    continue;
+                }
                 // Left over from an abandoned transfer.
                 _ => continue,
             };

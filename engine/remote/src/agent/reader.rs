@@ -1,6 +1,6 @@
 //! Reads an agent's messages: routes responses to their callers and serves content requests.
 
-use super::{Callbacks, PendingRequest, PendingRequests, agent_exited_error};
+use super::{Callbacks, PendingRequest, PendingRequests, agent_exited_error, upcoming_contents};
 use crate::compression::{Compression, Link};
 use crate::contents::ContentStore;
 use crate::frames::{read_frame, send_content, send_full_agent};
@@ -81,7 +81,12 @@ impl Reader {
                     "received a response"
                 );
                 let run = lock(&self.pending).requests.remove(&response.id);
-                if let Some(PendingRequest { id, reply, mut partial_changes }) = run {
+                if let Some(PendingRequest { id, reply, mut partial_changes, content_hash }) = run {
+                    if let Some(hash) = content_hash
+                        && !matches!(response.status, Status::Refused)
+                    {
+                        lock(&self.pending).upcoming_contents.remove(&hash);
+                    }
                     response.id = id;
                     if !partial_changes.is_empty() {
                         partial_changes.append(&mut response.changes);
@@ -172,9 +177,18 @@ impl Reader {
             // Use a separate task, because the agent may need to write more before it reads.
             FromAgent::NeedBlob { hash, max_bytes } => {
                 if let Some(frames) = self.frames.upgrade() {
-                    let (contents, compression) =
+                    let (contents, mut compression) =
                         (self.contents.clone(), Compression::new(self.link.clone()));
+                    let upcoming = lock(&self.pending).upcoming_contents.take_along_with(&hash);
                     tokio::task::spawn_blocking(move || {
+                        // Sent first, because the agent reads only until it has what it requested.
+                        let blobs = upcoming_contents::read_small(&contents, upcoming);
+                        if !blobs.is_empty()
+                            && let Ok(frame) = messages::encode(&ToAgent::SmallBlobs(blobs))
+                        {
+                            // If the agent has exited, it needs no content.
+                            let _ = frames.blocking_send(compression.maybe_compress(frame));
+                        }
                         send_content(&contents, hash, max_bytes, &frames, compression)
                     });
                 }
