@@ -112,6 +112,127 @@ fn hosts_that_wait_for_their_turn_do_not_hold_forks() {
     assert_eq!([project.lines("a"), project.lines("b")], [["x"], ["x"]]);
 }
 
+/// Fails on `a`, long after `b` has finished it.
+const SLOW_FAILURE: &str = "- {lineinfile: {path: own, line: x, create: true, validate: \"sh -c 'sleep 0.5; exit 1' %s\"}, when: inventory_hostname == 'a'}";
+const UNCHANGED_TASK: &str = "- {name: never, file: {path: hosts, state: file}}";
+const CHANGING_TASK: &str = "- {name: never, lineinfile: {path: never, line: x, create: true}}";
+
+/// Applies the project, and returns its output after checking that `b` sent a probe for the task on
+/// `line`, so that the test covers what happens to that probe.
+#[track_caller]
+fn apply_with_probe(project: &Project, code: i32, line: usize) -> String {
+    let arguments = format!("{APPLY} -v");
+    let output = project.run_with(code, &arguments, &[("ENGINE_LOG", "run=debug")]);
+    let parts = ["host=\"b\"", &format!("site.yaml:{line}:"), "read_only_probe=true"];
+    assert!(output.lines().any(|line| parts.iter().all(|part| line.contains(part))), "{output}");
+    output
+}
+
+#[test]
+fn probes_pass_a_fatal_failure_but_have_no_effect() {
+    for keyword in ["any_errors_fatal: true", "max_fail_percentage: 40"] {
+        for tasks in [[UNCHANGED_TASK, CHANGING_TASK], [CHANGING_TASK, UNCHANGED_TASK]] {
+            let project = project(&[SLOW_FAILURE, tasks[0], tasks[1], keyword], &[]);
+            let output = apply_with_probe(&project, 3, 5);
+            assert!(!project.path("never").exists() && !output.contains("never\n"), "{output}");
+            assert!(!output.lines().any(|line| line.trim_start().starts_with("ok ")), "{output}");
+        }
+    }
+}
+
+#[test]
+fn all_hosts_join_the_rescue_of_a_fatal_failure() {
+    let tasks = [
+        "- any_errors_fatal: true",
+        "  block:",
+        &format!("  {SLOW_FAILURE}"),
+        &format!("  {UNCHANGED_TASK}"),
+        "  - set_fact: {state: finished}",
+        "  rescue:",
+        "  - set_fact: {word: rescued}",
+        "  - copy: {dest: '{{ inventory_hostname }}', content: \"{{ word }} {{ state | d('-') }}\"}",
+    ];
+    let project = project(&tasks, &[]);
+    project.run(0, APPLY);
+    assert_eq!([project.lines("a"), project.lines("b")], [["rescued -"], ["rescued -"]]);
+}
+
+#[test]
+fn a_resumed_run_does_not_use_a_probe_that_a_fatal_failure_discarded() {
+    let tasks = [
+        SLOW_FAILURE,
+        "- {stat: {path: repaired}, register: found}",
+        "- copy: {dest: '{{ inventory_hostname }}', content: '{{ found.stat.exists | string }}'}",
+        "any_errors_fatal: true",
+    ];
+    let project = project(&tasks, &[]);
+    apply_with_probe(&project, 3, 5);
+    // The failed task then succeeds without a change.
+    project.write("own", "x\n");
+    project.write("repaired", "");
+    project.run(0, &format!("{APPLY} --resume"));
+    assert_eq!([project.lines("a"), project.lines("b")], [["True"], ["True"]]);
+}
+
+#[test]
+fn probes_pass_failed_when_but_have_no_effect_after_a_failure() {
+    let check = "- {stat: {path: hosts}, register: found, failed_when: found.stat.size > 0}";
+    for later in [UNCHANGED_TASK, CHANGING_TASK] {
+        let project = project(&[SLOW_FAILURE, check, later], &[]);
+        let output = apply_with_probe(&project, 3, 6);
+        assert!(!project.path("never").exists(), "{output}");
+        assert!(!output.lines().any(|line| line.trim_start().starts_with("ok ")), "{output}");
+    }
+}
+
+#[test]
+fn a_single_host_sends_nothing_before_failed_when_is_evaluated() {
+    let check = "- {stat: {path: hosts}, register: found, failed_when: found.stat.size > 0}";
+    let project = project(&[check, CHANGING_TASK], &[]);
+    project.run(3, &format!("{APPLY} --limit a"));
+    assert!(!project.path("never").exists());
+}
+
+#[test]
+fn tasks_run_once_after_an_overridden_failure() {
+    let tasks = [
+        "- {shell: 'sleep 0.2; echo first >> log; exit 1', failed_when: false}",
+        "- shell: echo second >> log",
+        "- include_tasks: more.yaml",
+    ];
+    let project = project(&tasks, &[("more.yaml", "- shell: echo third >> log")]);
+    project.run(0, &format!("{APPLY} --limit a"));
+    assert_eq!(project.lines("log"), ["first", "second", "third"]);
+}
+
+#[test]
+fn an_include_reads_the_file_that_an_earlier_task_has_rewritten() {
+    let rewrite = task_on_host(
+        "a",
+        &format!(
+            "lineinfile: {{path: more.yaml, regexp: old, line: '- copy: {{dest: new, content: x}}', {SLOW_VALIDATION}}}"
+        ),
+    );
+    for limit in ["a", "all"] {
+        let files = [("more.yaml", "- copy: {dest: old, content: x}\n")];
+        let project = project(&[READ_ONLY_TASK, &rewrite, "- include_tasks: more.yaml"], &files);
+        project.run(0, &format!("{APPLY} --limit {limit}"));
+        assert!(project.path("new").exists() && !project.path("old").exists(), "{limit}");
+    }
+}
+
+#[test]
+fn a_local_host_outside_the_play_adds_no_barriers() {
+    let template = "- template: {src: app.j2, dest: /etc/app}";
+    let project = project(&[template; 3], &[("app.j2", "")]);
+    project.write("hosts", "a\nb\ncontrol ansible_connection=local\n");
+    let count_barriers = |limit: &str| {
+        let graph = project.run(0, &format!("graph -i hosts site.yaml --limit {limit}"));
+        graph.matches("shape=point").count()
+    };
+    assert_eq!([count_barriers("a,b"), count_barriers("all")], [0, 2]);
+}
+
 #[test]
 fn lockstep_puts_a_barrier_before_every_task() {
     let project = project(&[READ_ONLY_TASK; 4], &[]);

@@ -16,6 +16,7 @@ mod python_modules;
 mod resume;
 mod rules;
 mod snapshots;
+mod speculation;
 mod tampering;
 mod team_model;
 mod tools;

@@ -453,6 +453,7 @@ fn compile(
         failed_earlier,
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),
+        settled_includes: Mutex::default(),
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
         forced_handlers: forces_handlers.then(ForcedHandlers::default),

@@ -300,6 +300,10 @@ fn apply_outcome(
     ctx.record_calls(&outcome);
     irreversible::record_if_irreversible(ctx, &outcome);
     if outcome.is_failure() {
+        if run.mode.is_apply() && ctx.slot.has_turn() && ctx.slot.has_released_next() {
+            // After `failed_when`, the host has answered later probes as if the task had succeeded.
+            ctx.slot.roll_back_later_steps();
+        }
         result.rescued =
             failure::apply_failure(ctx, step, &outcome, runs_once || step.applies_to_whole_play());
     }

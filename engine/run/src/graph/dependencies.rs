@@ -76,6 +76,9 @@ pub struct Dependencies {
     reads_other_hosts: bool,
     /// True if some host may be the controller.
     pub here: bool,
+    /// The hosts to which `here` is limited, because only their own variables cause it. Empty if it
+    /// is not limited.
+    controller_hosts: HashSet<String>,
 }
 
 impl Dependencies {
@@ -85,18 +88,27 @@ impl Dependencies {
         let mut index = Dependencies::default();
         let playbook_vars = read(&fleet.playbook_vars).clone();
         let inventory = read(&fleet.inventory);
-        let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
         let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
         let PlaybookVars { groups: playbook_groups, hosts: playbook_hosts, .. } = &*playbook_vars;
-        for (name, var) in hosts
-            .chain(groups)
-            .chain(playbook_groups.values())
-            .chain(playbook_hosts.values())
-            .flat_map(|vars| vars.iter())
-        {
-            index.here |= may_be_controller(name, || var.raw().to_string());
-            if let Var::Source(node) = var {
-                index.index_variable(name, node);
+        let own_vars = inventory
+            .hosts
+            .iter()
+            .flat_map(|(name, host)| [(name, &host.vars), (name, &host.files)])
+            .chain(playbook_hosts)
+            .map(|(host, vars)| (Some(host), vars));
+        // `group_by` may add any host to a group.
+        let shared_vars = groups.chain(playbook_groups.values()).map(|vars| (None, vars));
+        for (host, vars) in own_vars.chain(shared_vars) {
+            for (name, var) in vars.iter() {
+                if may_be_controller(name, || var.raw().to_string()) {
+                    match host {
+                        Some(host) => _ = index.controller_hosts.insert(host.clone()),
+                        None => index.here = true,
+                    }
+                }
+                if let Var::Source(node) = var {
+                    index.index_identifiers(name, node);
+                }
             }
         }
         for (name, binding) in &fleet.extra {
@@ -104,14 +116,21 @@ impl Dependencies {
                 index.index_variable(name, node);
             }
         }
+        if index.here {
+            index.controller_hosts.clear();
+        }
+        index.here |= !index.controller_hosts.is_empty();
         index
     }
 
     /// Returns an index of the variables of a play and its roles, layered over the shared index
     /// `shared`.
     pub fn for_play(shared: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
-        let may_include_controller =
-            shared.here || play.batch.iter().any(|host| LOCALHOST_NAMES.contains(&host.as_str()));
+        let may_be_controller = |host: &String| {
+            shared.controller_hosts.contains(host) || LOCALHOST_NAMES.contains(&host.as_str())
+        };
+        let is_any_host = shared.here && shared.controller_hosts.is_empty();
+        let may_include_controller = is_any_host || play.batch.iter().any(may_be_controller);
         let mut index = Dependencies {
             reads_other_hosts: shared.reads_other_hosts,
             here: may_include_controller,
@@ -160,10 +179,14 @@ impl Dependencies {
         vars.iter().for_each(|(name, node)| self.index_variable(name, node));
     }
 
-    /// Records the template identifiers of one variable, and whether it reads other hosts or may
-    /// make a host the controller.
+    /// Indexes one variable, and records whether it may make a host the controller.
     fn index_variable(&mut self, name: &str, node: &Node) {
         self.here |= may_be_controller(name, || node.raw_value().to_string());
+        self.index_identifiers(name, node);
+    }
+
+    /// Records the template identifiers of one variable, and whether it reads other hosts.
+    fn index_identifiers(&mut self, name: &str, node: &Node) {
         let mut identifiers = HashSet::new();
         collect_template_identifiers(node, &mut identifiers);
         if !identifiers.is_empty() {

@@ -49,6 +49,8 @@ pub struct PendingView {
     is_invalid: AtomicBool,
     /// True if the evaluation read state from hosts that may not have reached this point.
     depends_on_pending_hosts: AtomicBool,
+    /// True if the evaluation read a variable that an unfinished step sets.
+    has_read_expected_variable: AtomicBool,
     /// True if a request built from this evaluation was sent.
     was_sent: AtomicBool,
 }
@@ -121,6 +123,10 @@ impl PendingView {
         self.depends_on_pending_hosts.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn has_read_expected_variable(&self) -> bool {
+        self.has_read_expected_variable.load(Ordering::Relaxed)
+    }
+
     /// Records a read that is valid only once all earlier steps have finished. Returns true if they
     /// have, and otherwise invalidates the evaluation.
     pub fn require_earlier_steps_finished(&self) -> bool {
@@ -150,6 +156,7 @@ impl PendingView {
         let setters = if self.earlier_steps_finished() { &[][..] } else { &self.variable_setters };
         let variables = setters.iter().rev().flat_map(|effects| effects.variables.iter().rev());
         let (_, value) = variables.into_iter().find(|(candidate, _)| candidate == name)?;
+        self.has_read_expected_variable.store(true, Ordering::Relaxed);
         Some(Binding::Value(value.clone().unwrap_or_else(|| self.invalidate_as_unknown(name))))
     }
 

@@ -476,11 +476,13 @@ pub(crate) fn lazy_node(node: &Node, frame: &Arc<Frame>) -> LazyValue {
 }
 
 /// Records that the current template uses `description`, which differs in every run. The result is
-/// not cached, and is unknown in a plan.
+/// not cached, and is unknown in a plan. A task that was rendered in advance is rendered again.
 pub(crate) fn record_volatile_use(description: &str) {
     cache::mark_uncacheable();
-    if Frame::current().is_some_and(|frame| frame.is_prediction()) {
-        taint::mark_unknown(description);
+    match Frame::current() {
+        Some(frame) if frame.is_prediction() => taint::mark_unknown(description),
+        Some(frame) => _ = frame.earlier_tasks_finished(),
+        None => {}
     }
 }
 

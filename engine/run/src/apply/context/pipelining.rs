@@ -32,9 +32,8 @@ pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
 }
 
 /// Decides whether a step must wait for its turn (all hosts have finished the earlier steps) before
-/// it starts, or only before its result takes effect. `previous` is the preceding step, or `None`
-/// if all hosts synchronize between the two.
-pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> TurnRule {
+/// it starts, or only before its result takes effect.
+pub(crate) fn turn_rule(run: &Run, step: &Step) -> TurnRule {
     if run.options.disables_optimizations {
         TurnRule::StartInTurn
     } else if !run.mode.is_apply() {
@@ -43,12 +42,9 @@ pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> Turn
         } else {
             TurnRule::CommitInTurn
         }
-    } else if reports_all_changes(run, step)
-        && previous.is_some_and(|previous| reports_all_changes(run, previous))
-    {
-        TurnRule::CommitInTurn
+    } else if reports_all_changes(run, step) {
+        TurnRule::Probe
     } else {
-        // After a step that may have changed anything, a probe would always be invalidated.
         TurnRule::StartInTurn
     }
 }
@@ -161,14 +157,24 @@ fn only_host_can_fail(task: &Task) -> bool {
     let reads_result = task.loop_control.iter().any(|control| {
         ["label", "pause", "break_when"].iter().any(|key| control.get(key).is_some())
     });
-    task.failed_when.is_none() && is_literal(&task.changed_when) && !reads_result
+    let adds_no_failure =
+        task.failed_when.as_ref().is_none_or(|node| matches!(node.data(), Data::Bool(false)));
+    adds_no_failure && is_literal(&task.changed_when) && !reads_result
 }
 
 impl TaskContext<'_> {
     /// Returns true if the next step may start as soon as this one is sent. Must be called before
     /// sending.
     pub(crate) fn may_release_next(&self) -> bool {
-        self.may_speculate && only_host_can_fail(self.task) && self.handlers_exist()
+        // The agent does not see a failure on the controller, so it would run later requests. That
+        // is harmless if they are probes, as they are while this step holds its turn, and if no
+        // request follows the failure, which would confirm them in the host's journal.
+        let may_discard_later_steps = self.run.mode.is_apply()
+            && self.slot.has_turn()
+            && !self.batch.continues_after_failure(self.inherited);
+        self.may_speculate
+            && (may_discard_later_steps || only_host_can_fail(self.task))
+            && self.handlers_exist()
     }
 
     /// Records that an item was sent or needs no request. After the last item, lets the next step
@@ -252,7 +258,8 @@ impl TaskContext<'_> {
             variables: registered.chain(facts_set).collect(),
             facts: if outcome.is_some() { ExpectedFacts::None } else { self.expected_facts() },
             writes_controller_files: false,
-            survives_failure: self.inherited.innermost_keyword("ignore_errors").is_some()
+            survives_failure: self.task.failed_when.is_some()
+                || self.inherited.innermost_keyword("ignore_errors").is_some()
                 || self.inherited.innermost_keyword("ignore_unreachable").is_some()
                 || self.inherited.sections.iter().any(|section| section.rescues || section.always),
         }

@@ -440,9 +440,8 @@ async fn send_in_order(
         request.permission = Permission::ReadOnly;
     }
     let is_live = request.is_live();
-    request.are_probes_outdated = is_live
-        && request.step.as_ref().is_some_and(|step| step.resumes)
-        && ctx.slot.earlier_change_count() > 0;
+    // The interrupted run may have discarded its last probes, so they are always repeated.
+    request.are_probes_outdated = is_live && request.step.as_ref().is_some_and(|step| step.resumes);
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
     request.queue_position = (target.delegate.is_none() && !ctx.run.options.disables_optimizations)

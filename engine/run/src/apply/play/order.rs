@@ -3,7 +3,7 @@
 use crate::apply::context::pipelining::turn_rule;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::host_order::Ticket;
+use crate::apply::run::host_order::{NextTurn, Ticket};
 use crate::graph::dag::{Dag, Edge, Fragment, Hosts, OrderingRules, Strategy, Vertex};
 use crate::graph::dependencies::ExternalReads;
 use crate::graph::scheduler::GraphEdit;
@@ -70,8 +70,31 @@ pub(crate) fn add_turns(
     parent: Option<&Ticket>,
 ) {
     if let Some(turns) = &batch.turns {
-        turns.add(dag, first, parent, |step, previous| turn_rule(run, step, previous));
+        turns.add(dag, first, parent, |step| turn_rule(run, step));
     }
+}
+
+/// Returns true if the hosts need not wait at a synchronization point, because the next step only
+/// sends probes and reads nothing that the unfinished steps may write.
+pub(crate) fn may_pass(run: &Arc<Run>, batch: &Arc<Batch>, next: NextTurn) -> bool {
+    if !run.mode.is_apply() || run.options.disables_optimizations {
+        return false;
+    }
+    match next {
+        NextTurn::Waits => false,
+        NextTurn::Probes => true,
+        NextTurn::ReadsShared(step) => {
+            !may_write_controller_files(run, batch)
+                && !dag::observes_other_hosts(&step, &synchronization_rules(run, batch))
+        }
+    }
+}
+
+/// Returns true if an unfinished step of the batch may write files on the controller.
+pub(crate) fn may_write_controller_files(run: &Run, batch: &Batch) -> bool {
+    batch.instance.batch.iter().any(|host| {
+        run.queues.may_write_controller_files(host) && run.progress.exit_reason(host).is_none()
+    })
 }
 
 /// Returns true if steps of a batch may act on the controller.
@@ -114,7 +137,9 @@ pub(crate) fn synchronization_rules<'a>(
     let is_fatal = |step: &Step| {
         run.options.any_errors_fatal || step.context.innermost_keyword("any_errors_fatal").is_some()
     };
-    let needs_barrier = move |step: &Step| batch.max_fail_percentage.is_some() || is_fatal(step);
+    let needs_barrier = move |step: &Step| {
+        batch.max_fail_percentage.is_some() || batch.instance.batch.len() > 1 && is_fatal(step)
+    };
     OrderingRules {
         strategy: batch.strategy,
         needs: Box::new(external_reads),

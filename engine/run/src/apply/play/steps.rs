@@ -1,6 +1,6 @@
 //! Visits the nodes of a play's graph: decides whether a host takes part in a step, and runs it.
 
-use super::order::with_turns;
+use super::order::{may_pass, with_turns};
 use super::{include, prune_points};
 use crate::apply::context::pipelining;
 use crate::apply::run::Run;
@@ -33,8 +33,25 @@ pub(crate) async fn visit(
         .as_ref()
         .filter(|_| !is_barrier)
         .and_then(|turns| turns.ticket(continuation.node()));
-    if let Some(ticket) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
-        ticket.wait_until_open().await;
+    let mut has_released_next = false;
+    if let Some(turn) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
+        match &vertex {
+            _ if turn.is_open() || run.is_stopped() => {}
+            // In a host's journal, a later request would confirm the probes that a failure discards.
+            Vertex::Meet { step, .. } if batch.continues_after_failure(&step.context) => {}
+            Vertex::Meet { .. } if may_pass(&run, &batch, turn.next_turn()) => {
+                continuation.release_successors();
+                has_released_next = true;
+            }
+            Vertex::Unfold { step, hosts } if step.is_include() => {
+                let edit = include::expand_before_turn(&run, &batch, step, hosts, turn);
+                if edit.is_some() {
+                    return with_turns(run, batch, ticket, edit);
+                }
+            }
+            _ => {}
+        }
+        turn.wait_until_open().await;
     }
     if run.is_stopped() {
         match &vertex {
@@ -51,13 +68,21 @@ pub(crate) async fn visit(
     match vertex {
         Vertex::Gate => None,
         Vertex::Barrier { hosts } => {
-            run.queues.drain(&hosts).await;
+            let next = batch.turns.as_ref().map(|turns| turns.turn_behind(continuation.node()));
+            if !next.is_some_and(|next| may_pass(&run, &batch, next)) {
+                run.queues.drain(&hosts).await;
+            }
             None
         }
         // All hosts have finished the step, so apply `any_errors_fatal` and `max_fail_percentage`.
         Vertex::Meet { step, hosts } => {
-            run.queues.drain(&hosts).await;
-            batch.check_failures(&run, &step);
+            // Later steps in the queues wait for this turn to end.
+            if !has_released_next {
+                run.queues.drain(&hosts).await;
+            }
+            if batch.check_failures(&run, &step) && batch.turns.is_some() && run.mode.is_apply() {
+                run.queues.roll_back(&batch.instance.batch);
+            }
             None
         }
         Vertex::Run { step, host, .. } => {
@@ -202,6 +227,11 @@ impl Batch {
                 let mut may_start_early = pipelining::may_speculate(run, step);
                 loop {
                     let snapshot = slot.snapshot(may_start_early, step.is_include()).await;
+                    // The run may have been stopped while the step was waiting.
+                    if run.is_stopped() {
+                        record_unreached_task(run, step, std::slice::from_ref(host));
+                        return;
+                    }
                     let should_run = should_run_step(run, step, host)
                         || step.context.handler && self.runs_forced_handlers(run, host);
                     let should_run = should_run && self.is_confirmed(run, step).await;

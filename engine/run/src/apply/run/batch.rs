@@ -14,7 +14,7 @@ use super::notifiers::PlayOutline;
 use super::progress::HostExit;
 use crate::graph::dag::{Hosts, Strategy};
 use crate::graph::dependencies::Dependencies;
-use crate::graph::{Section, Step};
+use crate::graph::{Context, Section, Step};
 use crate::vars::PlayInstance;
 use forced_handlers::ForcedHandlers;
 use handler_table::HandlerTable;
@@ -38,6 +38,9 @@ pub(crate) struct Batch {
     /// The files and roles that hosts have requested, by step. Kept until all hosts have reached
     /// the include.
     pub(crate) include_requests: Mutex<HashMap<u32, IncludeRequests>>,
+    /// By step, the hosts that have evaluated an include before its turn with a result that no
+    /// unfinished step can alter, and the number of changes that the run had made by then.
+    pub(crate) settled_includes: Mutex<HashMap<u32, HashMap<Arc<str>, u64>>>,
     /// The steps whose failure ends the play for all hosts (`any_errors_fatal`).
     pub(crate) fatal_steps: Mutex<BTreeSet<u32>>,
     /// Tracks which steps read other hosts' variables.
@@ -96,9 +99,11 @@ impl Batch {
         is_rescued
     }
 
-    /// Applies `any_errors_fatal` and `max_fail_percentage` after a step.
-    pub(crate) fn check_failures(&self, run: &Run, step: &Step) {
-        if lock(&self.fatal_steps).remove(&step.id) {
+    /// Applies `any_errors_fatal` and `max_fail_percentage` after a step. Returns true if one of
+    /// them fails the hosts.
+    pub(crate) fn check_failures(&self, run: &Run, step: &Step) -> bool {
+        let is_fatal = lock(&self.fatal_steps).remove(&step.id);
+        if is_fatal {
             // This includes hosts that are waiting after the step's `rescue` because they did not
             // need it.
             for host in self
@@ -123,12 +128,21 @@ impl Batch {
             .filter(|h| run.progress.exit_reason(h).is_some_and(|exit| exit != HostExit::Ended))
             .count();
         let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
-        if self.max_fail_percentage.is_some_and(|max| percentage > max) {
+        let exceeds_max = self.max_fail_percentage.is_some_and(|max| percentage > max);
+        if exceeds_max {
             if !run.termination.exceeded_max_failures.swap(true, Ordering::Relaxed) {
                 run.observer.notice(&Notice::TooManyFailed);
             }
             self.fail_remaining_hosts(run);
         }
+        is_fatal || exceeds_max
+    }
+
+    /// Returns true if a host may run more of the play after a step in this context has failed: a
+    /// `rescue`, an `always` or forced handlers.
+    pub(crate) fn continues_after_failure(&self, context: &Context) -> bool {
+        self.forced_handlers.is_some()
+            || context.sections.iter().any(|section| section.rescues || section.always)
     }
 
     /// Returns true if hosts wait for each other.
@@ -161,6 +175,17 @@ impl Batch {
     pub(crate) fn record_if_departed(&self, run: &Run, host: &str) {
         if run.progress.exit_reason(host).is_some() {
             write(&self.instance.gone).insert(host.to_string());
+        }
+    }
+
+    /// Discards a host's evaluation of an include, because the include is evaluated again.
+    pub(crate) fn withdraw_include(&self, step: u32, host: &str) {
+        // In this order, so that requests that were copied while they were settled are complete.
+        if let Some(settled) = lock(&self.settled_includes).get_mut(&step) {
+            settled.remove(host);
+        }
+        if let Some(requests) = lock(&self.include_requests).get_mut(&step) {
+            requests.remove(host);
         }
     }
 

@@ -17,7 +17,8 @@ use crate::graph::Step;
 use crate::graph::dag::{Dag, Vertex};
 use language::locks::lock;
 use petgraph::stable_graph::NodeIndex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use tokio::sync::Notify;
@@ -31,10 +32,23 @@ type Position = Box<[usize]>;
 pub(crate) enum TurnRule {
     /// The step is not even prepared before its turn.
     StartInTurn,
-    /// The step may be prepared early, and commits in its turn.
+    /// In a plan: the step may be prepared early, and commits in its turn.
     CommitInTurn,
+    /// In an apply: the step may send probes early, and commits in its turn. Behind an unfinished
+    /// `StartInTurn` step it starts in its turn too, because that step would invalidate any probe.
+    Probe,
     /// Other hosts cannot observe the step, so it need not wait.
     Unobservable,
+}
+
+/// What the step behind a synchronization point could do if the hosts did not wait there.
+pub(crate) enum NextTurn {
+    /// Nothing before its turn.
+    Waits,
+    /// It could send probes.
+    Probes,
+    /// It could send probes, but reads other hosts' variables or the controller's files.
+    ReadsShared(Arc<Step>),
 }
 
 /// The turns of one batch.
@@ -49,13 +63,33 @@ pub(crate) struct Turns {
 struct State {
     /// The unfinished turns, of which the first is open.
     unfinished: BTreeMap<Position, Arc<Turn>>,
+    /// The unfinished turns with the rule `StartInTurn`.
+    blocking: BTreeSet<Position>,
     /// Each turn with the first of its nodes in the graph, in ascending order.
     by_first_node: Vec<(NodeIndex, Arc<Turn>)>,
+}
+
+impl State {
+    fn may_probe(&self, turn: &Turn) -> bool {
+        turn.rule == TurnRule::Probe
+            && self.blocking.first().is_none_or(|first| *first > turn.position)
+    }
+
+    fn describe(&self, turn: Option<&Arc<Turn>>) -> NextTurn {
+        match turn.filter(|turn| self.may_probe(turn)) {
+            None => NextTurn::Waits,
+            Some(turn) => {
+                turn.synchronized_step.clone().map_or(NextTurn::Probes, NextTurn::ReadsShared)
+            }
+        }
+    }
 }
 
 struct Turn {
     position: Position,
     rule: TurnRule,
+    /// The step, if the graph makes the hosts wait for each other before it.
+    synchronized_step: Option<Arc<Step>>,
     unfinished_nodes: AtomicUsize,
     /// The value of `Turns::change_count` when the turn opened.
     changes_when_opened: OnceLock<u64>,
@@ -66,17 +100,17 @@ struct Turn {
 pub(crate) struct Ticket {
     turns: Arc<Turns>,
     turn: Arc<Turn>,
+    rule: TurnRule,
 }
 
 impl Turns {
     /// Creates turns for the nodes from index `first` on, which `parent` has added to the graph.
-    /// `rule` receives a step and the step directly before it, if that ran on each host separately.
     pub(crate) fn add(
         &self,
         dag: &Dag,
         first: usize,
         parent: Option<&Ticket>,
-        rule: impl Fn(&Step, Option<&Step>) -> TurnRule,
+        rule: impl Fn(&Step) -> TurnRule,
     ) {
         let prefix = parent.map_or(&[][..], |parent| &parent.turn.position);
         let mut added: Vec<(NodeIndex, Arc<Turn>)> = Vec::new();
@@ -88,11 +122,16 @@ impl Turns {
                 Vertex::Once { .. } | Vertex::Unfold { .. } | Vertex::Meet { .. } => None,
             };
             if !step.zip(previous).is_some_and(|(step, previous)| Arc::ptr_eq(step, previous)) {
+                let is_synchronized = matches!(dag[node], Vertex::Run { level: true, .. });
                 let turn = Turn {
                     position: [prefix, &[added.len()]].concat().into(),
-                    rule: step.map_or(TurnRule::StartInTurn, |step| {
-                        rule(step, previous.map(AsRef::as_ref))
-                    }),
+                    rule: match &dag[node] {
+                        Vertex::Run { step, .. } => rule(step),
+                        // It invalidates later probes only after a failure.
+                        Vertex::Meet { .. } => TurnRule::Probe,
+                        _ => TurnRule::StartInTurn,
+                    },
+                    synchronized_step: step.filter(|_| is_synchronized).cloned(),
                     unfinished_nodes: AtomicUsize::new(0),
                     changes_when_opened: OnceLock::new(),
                     opened: Notify::new(),
@@ -108,6 +147,8 @@ impl Turns {
         state
             .unfinished
             .extend(added.iter().map(|(_, turn)| (turn.position.clone(), turn.clone())));
+        let blocking = added.iter().filter(|(_, turn)| turn.rule == TurnRule::StartInTurn);
+        state.blocking.extend(blocking.map(|(_, turn)| turn.position.clone()));
         state.by_first_node.extend(added);
         self.open_first(&state);
     }
@@ -118,7 +159,19 @@ impl Turns {
         let state = lock(&self.state);
         let index =
             state.by_first_node.partition_point(|(first, _)| *first <= node).checked_sub(1)?;
-        Some(Ticket { turns: self.clone(), turn: state.by_first_node[index].1.clone() })
+        let turn = state.by_first_node[index].1.clone();
+        let rule = match turn.rule {
+            TurnRule::Probe if !state.may_probe(&turn) => TurnRule::StartInTurn,
+            rule => rule,
+        };
+        Some(Ticket { turns: self.clone(), turn, rule })
+    }
+
+    /// Describes the step for which a barrier node was added.
+    pub(crate) fn turn_behind(&self, barrier: NodeIndex) -> NextTurn {
+        let state = lock(&self.state);
+        let index = state.by_first_node.partition_point(|(first, _)| *first <= barrier);
+        state.describe(state.by_first_node.get(index).map(|(_, turn)| turn))
     }
 
     /// Lets the earliest unfinished step take effect, and wakes the hosts that wait for it.
@@ -133,7 +186,14 @@ impl Turns {
 
 impl Ticket {
     pub(crate) fn rule(&self) -> TurnRule {
-        self.turn.rule
+        self.rule
+    }
+
+    /// Describes the turn that follows this one.
+    pub(crate) fn next_turn(&self) -> NextTurn {
+        let state = lock(&self.turns.state);
+        let later = (Bound::Excluded(&self.turn.position), Bound::Unbounded);
+        state.describe(state.unfinished.range::<Position, _>(later).next().map(|(_, turn)| turn))
     }
 
     /// Returns true if every host has finished all earlier steps.
@@ -170,6 +230,7 @@ impl Drop for Ticket {
         if self.turn.unfinished_nodes.fetch_sub(1, Ordering::SeqCst) == 1 {
             let mut state = lock(&self.turns.state);
             state.unfinished.remove(&self.turn.position);
+            state.blocking.remove(&self.turn.position);
             self.turns.open_first(&state);
         }
     }
@@ -200,7 +261,7 @@ mod tests {
     fn a_turn_opens_when_all_hosts_have_finished_the_earlier_steps() {
         let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
         let nodes = [add_step(&mut dag), add_step(&mut dag), add_step(&mut dag)];
-        turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
+        turns.add(&dag, 0, None, |_| TurnRule::CommitInTurn);
         let [[a1, b1], second, [a3, _b3]] =
             nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
         assert!(a1.is_open() && !second[0].is_open());
@@ -215,10 +276,10 @@ mod tests {
     fn included_steps_come_before_the_next_step() {
         let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
         let nodes = [add_step(&mut dag), add_step(&mut dag)];
-        turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
+        turns.add(&dag, 0, None, |_| TurnRule::CommitInTurn);
         let [include, next] = nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
         let inner = add_step(&mut dag);
-        turns.add(&dag, inner[0].index(), Some(&include[0]), |_, _| TurnRule::CommitInTurn);
+        turns.add(&dag, inner[0].index(), Some(&include[0]), |_| TurnRule::CommitInTurn);
         let inner = inner.map(|node| turns.ticket(node).unwrap());
         drop(include);
         assert!(inner[0].is_open() && !next[0].is_open());
@@ -227,10 +288,27 @@ mod tests {
     }
 
     #[test]
+    fn no_probe_is_sent_behind_an_unfinished_step_that_may_change_anything() {
+        let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
+        let nodes = [add_step(&mut dag), add_step(&mut dag), add_step(&mut dag)];
+        let is_first = std::cell::Cell::new(true);
+        turns.add(&dag, 0, None, |_| {
+            if is_first.replace(false) { TurnRule::StartInTurn } else { TurnRule::Probe }
+        });
+        let ticket = |step: usize, host: usize| turns.ticket(nodes[step][host]).unwrap();
+        let (command, second) = ([ticket(0, 0), ticket(0, 1)], ticket(1, 0));
+        assert_eq!(ticket(2, 0).rule(), TurnRule::StartInTurn);
+        assert!(matches!(second.next_turn(), NextTurn::Waits));
+        drop(command);
+        assert!(matches!(second.next_turn(), NextTurn::Probes));
+        assert_eq!(ticket(2, 1).rule(), TurnRule::Probe);
+    }
+
+    #[test]
     fn only_changes_of_earlier_steps_count() {
         let (turns, mut dag) = (Arc::new(Turns::default()), Dag::new());
         let nodes = [add_step(&mut dag), add_step(&mut dag)];
-        turns.add(&dag, 0, None, |_, _| TurnRule::CommitInTurn);
+        turns.add(&dag, 0, None, |_| TurnRule::CommitInTurn);
         let [first, [a, b]] = nodes.map(|nodes| nodes.map(|node| turns.ticket(node).unwrap()));
         first[0].record_change();
         assert_eq!(a.earlier_change_count(), 1);

@@ -135,13 +135,30 @@ impl HostQueues {
         QueueSlot { queue, number, continuation, ticket }
     }
 
+    fn of_hosts(&self, hosts: &[impl AsRef<str>]) -> Vec<Arc<HostQueue>> {
+        let all = lock(&self.0);
+        hosts.iter().filter_map(|host| all.get(host.as_ref()).cloned()).collect()
+    }
+
+    /// Invalidates all steps that these hosts have in flight.
+    pub(crate) fn roll_back(&self, hosts: &[String]) {
+        self.of_hosts(hosts).iter().for_each(|queue| lock(&queue.state).roll_back());
+    }
+
+    /// Returns true unless the host is known to be a different machine from the controller, and
+    /// none of its steps in flight writes files there.
+    pub(crate) fn may_write_controller_files(&self, host: &str) -> bool {
+        let Some(queue) = lock(&self.0).get(host).cloned() else { return true };
+        let state = lock(&queue.state);
+        let may_write = |step: &InFlight| {
+            step.effects.as_ref().is_none_or(|effects| effects.writes_controller_files)
+        };
+        !state.is_remote || state.in_flight.iter().any(may_write)
+    }
+
     /// Waits until these hosts have nothing in flight.
     pub(crate) async fn drain(&self, hosts: &[Arc<str>]) {
-        let queues: Vec<Arc<HostQueue>> = {
-            let all = lock(&self.0);
-            hosts.iter().filter_map(|host| all.get(host).cloned()).collect()
-        };
-        for queue in queues {
+        for queue in self.of_hosts(hosts) {
             loop {
                 // Create this before checking the queue, so that no notification is missed.
                 let drained = queue.drained.notified();
@@ -180,6 +197,11 @@ impl QueueSlot {
             .is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable && !ticket.is_open())
     }
 
+    /// Returns true if the step is ordered among those of other hosts.
+    pub(crate) fn has_turn(&self) -> bool {
+        self.ticket.is_some()
+    }
+
     /// Records that the step may have changed something, which invalidates what later steps on any
     /// host have read.
     pub(crate) fn record_change(&self) {
@@ -212,17 +234,22 @@ impl QueueSlot {
     /// Returns the view of pending earlier steps against which this step is prepared. Waits for
     /// those steps unless `may_speculate` is true and each has published its effects. If
     /// `is_irreversible` is true, the step's next action cannot be repeated, so it also waits for
-    /// steps whose failure the host would survive.
+    /// steps whose failure the host would survive, or that write files on a local host.
     pub(crate) async fn snapshot(
         &self,
         may_speculate: bool,
         is_irreversible: bool,
     ) -> QueueSnapshot {
         let rule = self.ticket.as_ref().map(Ticket::rule);
-        if !may_speculate
-            || rule == Some(TurnRule::StartInTurn)
-            || lock(&self.queue.state).must_wait(self.number, is_irreversible)
-        {
+        // Read together with `must_wait`, so that a rollback on another thread is not missed.
+        let failures_if_speculative = {
+            let state = lock(&self.queue.state);
+            let must_wait = !may_speculate
+                || rule == Some(TurnRule::StartInTurn)
+                || state.must_wait(self.number, is_irreversible);
+            (!must_wait).then_some(state.failures)
+        };
+        if failures_if_speculative.is_none() {
             self.wait_for_earlier_steps().await;
         }
         let earlier_change_count = self.earlier_change_count();
@@ -241,7 +268,9 @@ impl QueueSlot {
             .then(|| Arc::new(PendingView::new(effects, runs_ahead)));
         QueueSnapshot {
             pending,
-            failures: state.failures,
+            failures: failures_if_speculative
+                .filter(|_| !earlier_steps_finished)
+                .unwrap_or(state.failures),
             earlier_change_count,
             earlier_steps_finished,
         }
@@ -285,9 +314,7 @@ impl QueueSlot {
     /// Invalidates what later steps have prepared, because this step failed on the host or is
     /// itself invalid. The agent refuses the requests that they have sent.
     pub(crate) fn roll_back_later_steps(&self) {
-        let mut state = lock(&self.queue.state);
-        state.failures += 1;
-        state.rollback_to = state.newest_step;
+        lock(&self.queue.state).roll_back();
     }
 
     /// Returns the step's sequence number in its host's queue.
@@ -366,6 +393,11 @@ impl Drop for QueueSlot {
 }
 
 impl QueueState {
+    fn roll_back(&mut self) {
+        self.failures += 1;
+        self.rollback_to = self.newest_step;
+    }
+
     /// Returns the steps in flight that precede step `number`.
     fn steps_before(&self, number: u64) -> impl Iterator<Item = &InFlight> {
         self.in_flight.iter().take_while(move |step| step.number < number)
@@ -374,8 +406,10 @@ impl QueueState {
     /// Returns true if an earlier step has not published its effects, or is being repeated after a
     /// failure.
     fn must_wait(&self, number: u64, is_irreversible: bool) -> bool {
-        let is_certain =
-            |effects: &Arc<ExpectedEffects>| !(is_irreversible && effects.survives_failure);
+        let is_certain = |effects: &Arc<ExpectedEffects>| {
+            let may_rewrite_include = effects.writes_controller_files && !self.is_remote;
+            !(is_irreversible && (effects.survives_failure || may_rewrite_include))
+        };
         self.steps_before(number).any(|step| {
             !step.effects.as_ref().is_some_and(is_certain) || step.number <= self.rollback_to
         })

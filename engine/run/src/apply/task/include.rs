@@ -37,13 +37,23 @@ pub(crate) async fn request_include(
     step: &Step,
     host: &Arc<str>,
 ) -> TaskOutcome {
-    match evaluate_include(ctx, step) {
+    ctx.batch.withdraw_include(step.id, host);
+    let decision = evaluate_include(ctx, step);
+    let is_error = matches!(
+        decision,
+        Err(_) | Ok(IncludeDecision::PartlyRequested(..) | IncludeDecision::Unloadable(_))
+    );
+    // An error may stop the run, which the earlier steps must not notice.
+    if is_error && !ctx.start().await {
+        return TaskOutcome::skipped(None);
+    }
+    let is_decided =
+        matches!(decision, Ok(IncludeDecision::Requested(_) | IncludeDecision::Skipped(_)));
+    let outcome = match decision {
         // The include was evaluated too early and will be evaluated again.
-        Ok(
-            IncludeDecision::Requested(_)
-            | IncludeDecision::PartlyRequested(..)
-            | IncludeDecision::Unloadable(_),
-        ) if !ctx.may_send(&ctx.scope) => TaskOutcome::skipped(None),
+        Ok(IncludeDecision::Requested(_)) if !ctx.may_send(&ctx.scope) => {
+            TaskOutcome::skipped(None)
+        }
         // The loop is empty.
         Ok(IncludeDecision::Requested(include_requests)) if include_requests.is_empty() => {
             combine_items(Vec::new(), false)
@@ -78,6 +88,40 @@ pub(crate) async fn request_include(
         }
         Ok(IncludeDecision::Unknown(reason)) => unknown_outcome(ctx, step, reason).await,
         Err(error) => failed_outcome(ctx, &error),
+    };
+    if is_decided {
+        record_if_settled(ctx, step, host);
+    }
+    outcome
+}
+
+/// Returns true if an apply evaluates the include while other hosts are still at earlier steps.
+fn is_before_turn(ctx: &TaskContext<'_>) -> bool {
+    ctx.run.mode.is_apply() && ctx.slot.is_before_turn()
+}
+
+/// Records that an include was evaluated before its turn, from variables that no unfinished step
+/// sets.
+fn record_if_settled(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) {
+    // Read first, so that `may_send` confirms it.
+    let change_count = ctx.slot.earlier_change_count();
+    let is_independent =
+        ctx.scope.pending.as_ref().is_some_and(|pending| !pending.has_read_expected_variable());
+    if is_independent && is_before_turn(ctx) && ctx.may_send(&ctx.scope) {
+        let mut settled = lock(&ctx.batch.settled_includes);
+        settled.entry(step.id).or_default().insert(host.clone(), change_count);
+    }
+}
+
+/// Makes an include that may add a role to the play start again in its turn. Earlier steps must not
+/// see the role's variables and handlers.
+fn require_turn(ctx: &TaskContext<'_>) -> Result<()> {
+    match ctx.scope.pending.as_ref().filter(|_| is_before_turn(ctx)) {
+        Some(pending) => {
+            pending.invalidate();
+            Err(Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished")))
+        }
+        None => Ok(()),
     }
 }
 
@@ -292,6 +336,7 @@ pub(crate) fn resolve_include(
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let (target, key) = match short_name(&ctx.task.action.module) {
         "include_role" => {
+            require_turn(ctx)?;
             let call = role_call(ctx, &text, args)?;
             // Load the role now, so that a missing role fails this task and a `rescue` can handle
             // it.
@@ -347,7 +392,11 @@ pub(crate) fn resolve_include(
             let items = load_tasks(ctx, &path, location)?;
             let key =
                 std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
-            if has_imports(&items) && !is_requested(ctx, step, &key) {
+            let has_imports = has_imports(&items);
+            if has_imports {
+                require_turn(ctx)?;
+            }
+            if has_imports && !is_requested(ctx, step, &key) {
                 ctx.run
                     .compiler
                     .include_tasks(&ctx.run.fleet, &ctx.batch.instance, &path, &context)
