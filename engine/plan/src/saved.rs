@@ -24,6 +24,15 @@ pub const FORMAT: &str = "engine-plan";
 /// Version of the format.
 pub const VERSION: u32 = 1;
 
+/// Returns true if `version` is a release that precedes `other`, which may be a pre-release.
+fn is_earlier(version: &str, other: &str) -> bool {
+    let numbers = |text: &str| -> Option<Vec<u64>> {
+        text.split('.').map(|number| number.parse().ok()).collect()
+    };
+    let other = other.split_once('-').map_or(other, |(release, _)| release);
+    numbers(version).zip(numbers(other)).is_some_and(|(version, other)| version < other)
+}
+
 /// A saved plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SavedPlan {
@@ -305,8 +314,10 @@ impl SavedPlan {
         }
         let header: Head = serde_json::from_slice(&bytes).map_err(parse_error)?;
         let current_version = env!("CARGO_PKG_VERSION");
-        if header.format != FORMAT || header.version != VERSION || header.program != current_version
-        {
+        // A later release may have recorded restrictions that this one would ignore.
+        let is_known_release =
+            header.program == current_version || is_earlier(&header.program, current_version);
+        if header.format != FORMAT || header.version != VERSION || !is_known_release {
             let (version, program) = (header.version, header.program);
             let error = Diagnostic::new(
                 Kind::Stale,

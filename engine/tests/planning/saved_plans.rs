@@ -259,12 +259,29 @@ fn changed_inputs_are_refused_before_any_change() {
     std::fs::remove_dir_all(site.path().join("group_vars")).unwrap();
     let text = site.read("plan.json").replace("\"version\": 1", "\"version\": 9");
     site.write("plan.json", &text);
-    assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
+    let output = site.engine(&["apply", "plan.json"]);
+    assert_snapshot!(output.replace(env!("CARGO_PKG_VERSION"), "[version]"), @r"
     exit 5
     error: the plan `plan.json` was made by another version
-    note: it was saved by engine 0.1.0, format 9; this is engine 0.1.0, format 1
+    note: it was saved by engine [version], format 9; this is engine [version], format 1
     hint: plan again, and have it reviewed
     ");
+}
+
+#[test]
+fn plans_of_earlier_releases_are_applied_but_not_those_of_later_ones() {
+    let site = Site::new();
+    site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
+    let mut plan: serde_json::Value = serde_json::from_str(&site.read("plan.json")).unwrap();
+    plan.as_object_mut().unwrap().remove("digest").unwrap();
+    for (release, code) in [("99.0.0", 5), ("0.100.0", 5), ("nightly", 5), ("0.0.9", 0)] {
+        plan["program"] = release.into();
+        site.write("plan.json", &plan.to_string());
+        let output = site.engine(&["apply", "plan.json"]);
+        assert!(output.starts_with(&format!("exit {code}")), "{release}: {output}");
+        assert_eq!(output.contains("made by another version"), code == 5, "{release}: {output}");
+        assert_eq!(site.path().join("out/a").exists(), code == 0, "{release}");
+    }
 }
 
 #[test]
