@@ -14,6 +14,7 @@ mod properties;
 mod reading;
 mod released;
 mod runs;
+mod source_builds;
 mod structure;
 mod support;
 

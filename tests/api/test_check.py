@@ -32,8 +32,7 @@ def build(directory: Path, sources: dict[str, str]) -> Libraries:
         dependencies = "".join(f'{other}.path = "../{other}"\n' for other in DEPENDENCIES[name])
         (directory / name / "Cargo.toml").write_text(f'[package]\nname = "{name}"\nedition = "2024"\n[dependencies]\n{dependencies}')
     (directory / "Cargo.toml").write_text('[workspace]\nresolver = "3"\nmembers = ["engine"]\n')
-    (directory / ".cargo").mkdir()
-    shutil.copy(ROOT / ".cargo/config.toml", directory / ".cargo")
+    shutil.copytree(ROOT / ".cargo", directory / ".cargo")
     subprocess.run(["cargo", "generate-lockfile", "--offline", "--quiet"], cwd=directory, check=True)
     return Libraries(directory, directory / "target")
 

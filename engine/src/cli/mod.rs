@@ -53,7 +53,7 @@ Exit codes:
 /// Reads Ansible inventories and playbooks, shows exactly what would change, and applies only those
 /// changes. Hosts need a shell and sshd; Python is not required.
 #[derive(Debug, Parser)]
-#[command(name = "engine", version, max_term_width = 100, arg_required_else_help = true, after_long_help = EXIT_CODES)]
+#[command(name = "engine", version = env!("ENGINE_BUILD_VERSION"), max_term_width = 100, arg_required_else_help = true, after_long_help = EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
