@@ -104,7 +104,7 @@ runs:
       if: inputs.command != 'comment'
       shell: bash
       env:
-        RELEASES: ${{ github.server_url }}/${{ github.action_repository }}/releases
+        ENGINE_REPOSITORY: ${{ github.server_url }}/${{ github.action_repository }}
         VERSION: ${{ inputs.version }}
         REF: ${{ github.action_ref }}
         CACHE: ${{ inputs.cache }}
@@ -120,7 +120,7 @@ runs:
       if: inputs.command != 'comment'
       shell: bash
       env:
-        RELEASE_URL: ${{ steps.version.outputs.release-url }}
+        ENGINE_REPOSITORY: ${{ steps.version.outputs.repository }}
         VERSION: ${{ steps.version.outputs.version }}
         SHA256: ${{ inputs.sha256 }}
         IS_CACHED: ${{ steps.engine-cache.outputs.cache-hit }}

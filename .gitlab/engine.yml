@@ -1,5 +1,5 @@
 # GitLab CI jobs for engine. Include this file and extend its jobs, as engine/docs/review.md and engine/docs/ci.md show.
-# Except for .engine-review, the image needs engine, git, ssh, curl and jq.
+# Except for .engine-review, the image needs git, ssh, curl and jq. If it lacks engine, set ENGINE_REPOSITORY and ENGINE_VERSION.
 
 .engine:
   variables:
@@ -17,6 +17,15 @@
 .engine-setup:
   script: &engine-setup |
     work=$(mktemp -d)
+    if [ -n "${ENGINE_VERSION:-}" ] && ! command -v engine >/dev/null; then
+      : "${ENGINE_REPOSITORY:?set it to the git URL of engine}"
+      # The script comes from git, so that ENGINE_COMMIT pins the code that checks ENGINE_SHA256.
+      git init -q --bare "$work/source"
+      git -C "$work/source" fetch -q --depth 1 "$ENGINE_REPOSITORY" "${ENGINE_COMMIT:-refs/tags/v${ENGINE_VERSION#v}}"
+      git -C "$work/source" show FETCH_HEAD:.github/install.sh >"$work/install.sh"
+      PATH=$PATH:$work/bin
+      sh "$work/install.sh" --version "$ENGINE_VERSION" --sha256 "${ENGINE_SHA256:-}" --prefix "$work"
+    fi
     snapshot_url=$CI_API_V4_URL/projects/${CI_MERGE_REQUEST_PROJECT_ID:-$CI_PROJECT_ID}/packages/generic/engine-snapshot/$ENGINE_ENVIRONMENT/snapshot.json
     report=$PWD/engine-report
     # Artifacts and caches must be in the checkout, but are not changes to it.
@@ -176,9 +185,9 @@
   script:
     - |
       export XDG_CACHE_HOME="$PWD/.engine-cache"
-      build=$XDG_CACHE_HOME/$ENGINE_COMMIT-$(uname -m)
-      PATH=$PATH:$build/bin
-      if ! command -v engine >/dev/null; then
+      build=$XDG_CACHE_HOME/${ENGINE_COMMIT:-}-$(uname -m)
+      [ -n "${ENGINE_VERSION:-}" ] || PATH=$PATH:$build/bin
+      if [ -z "${ENGINE_VERSION:-}" ] && ! command -v engine >/dev/null; then
         : "${ENGINE_REPOSITORY:?set it to the git URL of engine}" "${ENGINE_COMMIT:?set it to a full commit ID of engine}"
         # In the checkout, the project's rust-toolchain.toml would control the build.
         (cd / && cargo install --locked --root "$build" --git "$ENGINE_REPOSITORY" --rev "$ENGINE_COMMIT" engine)

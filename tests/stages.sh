@@ -64,6 +64,7 @@ build_packages() {
   rm -rf "$builds/packaged"
   mkdir "$builds/packaged"
   cp "$builds/dist/engine" "$builds/quick/loom" "$builds/packaged"
+  ln -s "$(realpath "$target/packages")" "$builds/packaged/packages"
 }
 
 check_api() {

@@ -5,18 +5,9 @@ set -euo pipefail
 if command -v engine >/dev/null; then exit 0; fi
 
 if [ -n "$VERSION" ]; then
-  name=engine-$VERSION-$(uname -m)-unknown-linux-gnu
-  cd "$RUNNER_TEMP"
-  curl -fsSL --retry 3 -o "$name.tar.gz" "$RELEASE_URL/$name.tar.gz"
-  if [ -z "$SHA256" ]; then
-    SHA256=$(curl -fsSL --retry 3 "$RELEASE_URL/SHA256SUMS" | awk -v file="$name.tar.gz" '$2 == file { print $1 }')
-  fi
-  if ! sha256sum -c - <<<"$SHA256  $name.tar.gz"; then
-    echo "::error::$name.tar.gz does not have the expected SHA-256 digest"
-    exit 1
-  fi
-  tar -xzf "$name.tar.gz"
-  echo "$RUNNER_TEMP/$name/bin" >>"$GITHUB_PATH"
+  prefix=$RUNNER_TEMP/engine-$VERSION
+  PATH=$PATH:$prefix/bin sh "$GITHUB_ACTION_PATH/install.sh" --version "$VERSION" --sha256 "$SHA256" --prefix "$prefix"
+  echo "$prefix/bin" >>"$GITHUB_PATH"
 elif [ "$IS_CACHED" = true ]; then
   echo "$RUNNER_TEMP/engine/bin" >>"$GITHUB_PATH"
 elif command -v cargo >/dev/null; then

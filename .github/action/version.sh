@@ -6,7 +6,7 @@ if command -v engine >/dev/null; then exit 0; fi
 if [ -z "$VERSION" ] && [[ $REF =~ ^v[0-9] ]]; then VERSION=$REF; fi
 
 if [ -n "$VERSION" ]; then
-  printf '%s\n' "version=${VERSION#v}" "release-url=$RELEASES/download/v${VERSION#v}" >>"$GITHUB_OUTPUT"
+  printf '%s\n' "version=${VERSION#v}" "repository=$ENGINE_REPOSITORY" >>"$GITHUB_OUTPUT"
 elif [ "$CACHE" = true ]; then
   # REF may be a branch, and the action's directory is not a git clone.
   cd "$GITHUB_ACTION_PATH/.."

@@ -98,6 +98,12 @@ fn test_against_mock(module: &str) {
 }
 
 #[test]
+#[ignore = "needs curl"]
+fn the_install_script_works_with_a_release() {
+    test_against_mock("test_install");
+}
+
+#[test]
 #[ignore = "needs curl, gh, jq and unzip"]
 fn the_action_works_with_github() {
     test_against_mock("test_github");

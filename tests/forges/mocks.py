@@ -6,10 +6,13 @@ notes, merge requests, jobs, job artifacts, generic packages, pagination, rate l
 
 from __future__ import annotations
 
+import hashlib
 import io
 import json
 import math
+import os
 import re
+import tarfile
 import threading
 import time
 import zipfile
@@ -20,6 +23,7 @@ from typing import Any, Callable
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 MAX_PER_PAGE = 100
+RELEASE = "/tools/engine/releases/download/v1.2.3"
 GITHUB_BOT = {"login": "github-actions[bot]", "type": "Bot"}
 GITHUB_USER = {"login": "ann", "type": "User"}
 GITHUB_TOKENS = {"workflow-token": GITHUB_BOT, "read-only-token": GITHUB_BOT, "personal-token": GITHUB_USER}
@@ -86,6 +90,20 @@ class Server:
     def close(self) -> None:
         self._server.shutdown()
         self._server.server_close()
+
+
+def publish_release(files: dict[str, bytes], program: bytes, target: str = f"{os.uname().machine}-unknown-linux-gnu") -> str:
+    """Add release 1.2.3 of the repository /tools/engine to a server's files, and return its archive's digest."""
+    name, archive = f"engine-1.2.3-{target}", io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w:gz") as writer:
+        for path, content, mode in (("bin/engine", program, 0o755), ("share/man/man1/engine.1.gz", b"manual", 0o644)):
+            member = tarfile.TarInfo(f"{name}/{path}")
+            member.size, member.mode = len(content), mode
+            writer.addfile(member, io.BytesIO(content))
+    digest = hashlib.sha256(archive.getvalue()).hexdigest()
+    files[f"{RELEASE}/{name}.tar.gz"] = archive.getvalue()
+    files[f"{RELEASE}/SHA256SUMS"] = f"{'0' * 64}  {name}.cdx.json\n{digest}  {name}.tar.gz\n".encode()
+    return digest
 
 
 class Forge:

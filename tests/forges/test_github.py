@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import hashlib
-import io
 import os
 import re
 import shutil
-import tarfile
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from mocks import GITHUB_BOT, GITHUB_USER, GitHub, Outage, Response
+from mocks import GITHUB_BOT, GITHUB_USER, GitHub, Outage, Response, publish_release
 from workspace import REPOSITORY, WorkspaceTest, load_yaml
 
 RUN_ID = 81
@@ -222,7 +220,7 @@ class Plan(ActionTest):
     def test_failed_installation_replaces_the_clean_plan(self) -> None:
         self.action()
         self.uninstall_engine()
-        self.assertIn("404", self.action(code=22, version="v9.9.9").log)
+        self.assertIn("404", self.action(code=1, version="v9.9.9").log)
         self.assertIn("No report for this commit", self.only_comment())
 
     def test_project_in_a_directory_with_two_playbooks(self) -> None:
@@ -454,17 +452,7 @@ class Install(ActionTest):
     def setUp(self) -> None:
         super().setUp()
         self.uninstall_engine()
-        name = f"engine-1.2.3-{os.uname().machine}-unknown-linux-gnu"
-        program = b'#!/bin/sh\necho "release 1.2.3: $*"\n'
-        archive = io.BytesIO()
-        with tarfile.open(fileobj=archive, mode="w:gz") as writer:
-            member = tarfile.TarInfo(f"{name}/bin/engine")
-            member.size, member.mode = len(program), 0o755
-            writer.addfile(member, io.BytesIO(program))
-        self.digest = hashlib.sha256(archive.getvalue()).hexdigest()
-        release = "/tools/engine/releases/download/v1.2.3"
-        self.github.files[f"{release}/{name}.tar.gz"] = archive.getvalue()
-        self.github.files[f"{release}/SHA256SUMS"] = f"{'0' * 64}  {name}.cdx.json\n{self.digest}  {name}.tar.gz\n".encode()
+        self.digest = publish_release(self.github.files, b'#!/bin/sh\necho "release 1.2.3: $*"\n')
 
     def test_by_tag(self) -> None:
         self.event["action_ref"] = "v1.2.3"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import shutil
 import subprocess
 
-from mocks import GitLab, Outage, Response
-from workspace import REPOSITORY, WorkspaceTest, load_yaml
+from mocks import GitLab, Outage, Response, publish_release
+from workspace import ENGINE, REPOSITORY, WorkspaceTest, load_yaml
 
 MARKER = "<!-- engine plan -->\n<!-- engine environment: production -->\n"
 SHA = "a" * 40
@@ -210,6 +210,32 @@ class Review(TemplateTest):
 
 class ReviewInSh(Review):
     SHELL = "sh -e"
+
+
+class Install(TemplateTest):
+    SHELL = "sh -e"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.uninstall_engine()
+        self.digest = publish_release(self.gitlab.files, f'#!/bin/sh\nexec "{ENGINE}" "$@"\n'.encode())
+        # The checkout also serves as engine's repository.
+        self.source = self.commit_files({".github/install.sh": (REPOSITORY / ".github/install.sh").read_text()})
+        url = f"{self.gitlab.storage.url}/tools/engine.git"
+        self.git("config", "--global", f"url.file://{self.checkout}.insteadOf", url)
+        self.environment.update(ENGINE_REPOSITORY=url, ENGINE_VERSION="1.2.3")
+
+    def test_deployment_downloads_a_tagged_release(self) -> None:
+        self.git("tag", "v1.2.3")
+        self.job(".engine-plan")
+        self.job(".engine-apply")
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+
+    def test_review_downloads_a_pinned_release_instead_of_building(self) -> None:
+        self.add_program("cargo", "exit 99")
+        self.environment.update(ENGINE_COMMIT=self.source, CI_MERGE_REQUEST_DIFF_BASE_SHA=self.base, CI_COMMIT_SHA=self.commit("colour = red"))
+        self.assertIn("has the SHA-256 digest", self.job(".engine-review", 1, ENGINE_SHA256="1" * 64))
+        self.assertIn("+colour = red", self.job(".engine-review", ENGINE_SHA256=self.digest))
 
 
 class Lint(TemplateTest):

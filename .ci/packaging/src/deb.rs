@@ -1,14 +1,13 @@
 //! The package for Debian and its derivatives. See deb(5) and deb-control(5).
 
 use crate::contents::{Contents, PackageFile, gzip};
-use crate::{LICENCE, Result, SUMMARY, VERSION, archive};
+use crate::{DESCRIPTION, LICENCE, Result, SUMMARY, VERSION, archive};
 
 pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
     let size = contents.items.iter().map(|item| item.bytes.len().div_ceil(1024)).sum::<usize>();
     let control = format!(
         "Package: engine\nVersion: {VERSION}\nArchitecture: {architecture}\nMaintainer: engine\nInstalled-Size: {size}\nDepends: openssh-client\n\
-         Section: admin\nPriority: optional\nDescription: {SUMMARY}\n Shows exactly what would change on Linux hosts, then changes that and nothing \
-         else.\n It is licensed under {LICENCE}.\n"
+         Section: admin\nPriority: optional\nDescription: {SUMMARY}\n {DESCRIPTION}\n It is licensed under {LICENCE}.\n"
     );
     let control =
         [PackageFile { path: "control".into(), mode: 0o644, bytes: control.into_bytes() }];

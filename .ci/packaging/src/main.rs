@@ -1,11 +1,12 @@
-//! Packages a compiled binary as a tar archive, .deb, .rpm, wheel, container image and Homebrew
-//! formula. The output is reproducible for a given binary and timestamp.
+//! Packages a compiled binary as a tar archive with an install script, .deb, .rpm, wheel, container
+//! image and Homebrew formula. The output is reproducible for a given binary and timestamp.
 
 mod archive;
 mod contents;
 mod deb;
 mod formula;
 mod image;
+mod install_script;
 mod redhat;
 mod sbom;
 mod target;
@@ -22,6 +23,7 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const SUMMARY: &str = "Plans and applies Ansible playbooks without Python";
+const DESCRIPTION: &str = "Shows what would change on Linux hosts, and applies the reviewed plan.";
 const LICENCE: &str = env!("CARGO_PKG_LICENSE");
 
 /// Build release packages from a compiled `engine` binary.
@@ -40,15 +42,25 @@ struct Options {
     /// Unix timestamp for all files in the packages
     #[arg(long, env = "SOURCE_DATE_EPOCH")]
     date: u32,
-    /// Base URL where the packages will be published
-    #[arg(long)]
-    address: String,
+    /// URL of the repository that will publish the packages; without it, there is no Homebrew formula
+    #[arg(long, value_parser = parse_url)]
+    address: Option<String>,
     /// Tar archive of the container image's base file system, which should include ssh
     #[arg(long)]
     base: Option<PathBuf>,
     /// Output directory
     #[arg(long)]
     into: PathBuf,
+}
+
+/// Accepts only URLs that are safe to publish, and to quote in shell and Ruby code.
+fn parse_url(text: &str) -> std::result::Result<String, &'static str> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~:/%+".contains(c);
+    if (text.starts_with("https://") || text.starts_with("http://")) && text.chars().all(is_plain) {
+        Ok(text.trim_end_matches('/').to_owned())
+    } else {
+        Err("expected an HTTP or HTTPS URL without a login, query or special characters")
+    }
 }
 
 /// Builds every package for one target. `options.speaker` is a build of `engine` that runs on this
@@ -81,10 +93,13 @@ fn main() -> Result<()> {
     }
     packages.push((wheel::file_name(target.wheel), wheel::build(target.wheel, &contents)?));
     packages.push((format!("{name}.cdx.json"), sbom::build(&options.target, options.date)?));
+    packages.push(("install.sh".into(), install_script::build(options.address.as_deref()).into()));
     for (name, bytes) in packages {
         std::fs::write(options.into.join(name), bytes)?;
     }
-    formula::write(&options.into, &options.address)?;
+    if let Some(url) = &options.address {
+        formula::write(&options.into, url)?;
+    }
     write_checksums(&options.into)
 }
 

@@ -1,7 +1,7 @@
 //! The RPM package for Red Hat, Fedora, SUSE and related systems.
 
 use crate::contents::Contents;
-use crate::{LICENCE, Result, SUMMARY, VERSION};
+use crate::{DESCRIPTION, LICENCE, Result, SUMMARY, VERSION};
 use rpm::{BuildConfig, CompressionWithLevel, Dependency, FileOptions, PackageBuilder};
 
 pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
@@ -11,9 +11,7 @@ pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> 
         BuildConfig::v4().compression(CompressionWithLevel::Xz(6)).source_date(contents.date),
     );
     package.build_host("localhost");
-    package.description(
-        "Shows exactly what would change on Linux hosts, then changes that and nothing else.",
-    );
+    package.description(DESCRIPTION);
     // Depend on the path, because Red Hat and SUSE give the package different names.
     package.requires(Dependency::any("/usr/bin/ssh"));
     for item in &contents.items {

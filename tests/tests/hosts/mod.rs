@@ -14,6 +14,7 @@ mod firewall;
 mod guard;
 mod hardened;
 mod harness;
+mod installation;
 mod ledger;
 mod mounts;
 mod private_certificates;
