@@ -1,0 +1,43 @@
+name: Checks
+on:
+  pull_request:
+  push:
+    branches: [main]
+  workflow_call:
+permissions:
+  contents: read
+concurrency:
+  group: checks-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # Test hosts need root on Debian. They are containers too, with overlays that cannot be on the overlay of this one.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init --cgroupns=host --volume /var/cache/engine-tests --volume /tmp
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/toolchain
+      - run: git config --system --add safe.directory "$PWD"
+      - run: .ci/run
+
+  workflows:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: micromamba create -y -p "$RUNNER_TEMP/tools" -c conda-forge actionlint=1.7.12
+      - run: '"$RUNNER_TEMP/tools/bin/actionlint"'
+
+  dependencies:
+    uses: ./.github/workflows/dependencies.yml
