@@ -68,11 +68,13 @@ fn the_help_of_every_command_is_clean() {
     while let Some(command) = pending.pop() {
         let help = run_in_terminal(directory.path(), 0, &format!("{command} --help"), "");
         assert!(help.contains("Usage: "), "{command}: {help}");
+        // `engine` lists its commands in groups, of which this is the first.
         let listed = help
             .lines()
-            .skip_while(|line| *line != "Commands:")
+            .skip_while(|line| !["Commands:", "Plan and apply:"].contains(line))
             .skip(1)
-            .take_while(|line| !line.is_empty());
+            .take_while(|line| !line.is_empty() || command == "engine")
+            .take_while(|line| *line != "Options:");
         let names = listed
             .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
             .filter(|name| !["", "help"].contains(name));

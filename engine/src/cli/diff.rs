@@ -55,7 +55,7 @@ Examples:
   engine plan -i hosts.yaml --record facts.json    Record facts, in a job that may reach the hosts
   engine diff --snapshot facts.json --report markdown=diff.md --report html=diff.html";
 
-/// Show how the work tree changes what a git revision declares, without contacting any host.
+/// Show what a branch changes, without contacting any host.
 ///
 /// Without arguments, finds the base revision, the inventories and the affected playbooks.
 ///

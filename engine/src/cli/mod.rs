@@ -8,9 +8,11 @@ mod destroy;
 mod diff;
 mod exit;
 mod galaxy;
+mod help;
 mod inspection;
 mod logging;
 mod machines;
+mod markdown;
 mod modules;
 mod plan;
 mod records;
@@ -29,7 +31,7 @@ use inspection::{check, explain, facts, graph, inventory, schema};
 use records::{drift, handlers, history, project};
 
 use ansible::{adhoc, program_name};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use exit::{exit_code_for_errors, print_errors, report_clap_error, stdout_error};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use std::path::PathBuf;
@@ -41,17 +43,17 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0    Success, or nothing to do
   1    Invalid usage or input
-  2    Changes are pending (`plan --detailed-exitcode`), hosts have drifted, or an undo is partial
+  2    Pending changes (`plan --detailed-exitcode`), drift, or a partial undo
   3    A task failed
   4    A host was unreachable
   5    The saved plan is stale
   6    A rule rejected the plan or refused a change
   130  Interrupted, or the confirmation prompt was declined";
 
-/// Plan and apply configuration changes on Linux hosts.
+/// Run Ansible playbooks on Linux hosts, with or without a reviewed plan.
 ///
-/// Reads Ansible inventories and playbooks, shows exactly what would change, and applies only those
-/// changes. Hosts need a shell and sshd; Python is not required.
+/// If you confirm a plan or apply a saved one, the apply is checked against that plan. With `--yes`
+/// or without a terminal, a playbook runs at once. Hosts need a shell and sshd, but not Python.
 #[derive(Debug, Parser)]
 #[command(name = "engine", version = env!("ENGINE_BUILD_VERSION"), max_term_width = 100, arg_required_else_help = true, after_long_help = EXIT_CODES)]
 struct Cli {
@@ -102,6 +104,9 @@ enum Command {
     Man {
         /// Output directory
         folder: std::path::PathBuf,
+        /// Write Markdown pages for the manual instead
+        #[arg(long)]
+        markdown: bool,
     },
     /// Evaluate one revision in a sandbox, for `engine diff`
     #[command(hide = true)]
@@ -154,7 +159,8 @@ fn parse_arguments() -> Result<Cli, ExitCode> {
     if let Some(error) = terraform::single_dash_error(std::env::args_os().skip(1)) {
         return Err(reject(error));
     }
-    Cli::try_parse().map_err(|error| {
+    let matches = help::with_grouped_commands(Cli::command()).try_get_matches();
+    matches.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches)).map_err(|error| {
         terraform::improve_usage_error(&error)
             .map_or_else(|| report_clap_error(&error, EXIT_INPUT), reject)
     })
@@ -226,8 +232,13 @@ pub fn main() -> ExitCode {
             bus::BusOptions { servers, folder: directory, name },
             ServedHosts::ThisHost,
         ),
-        Command::Man { folder: directory } => {
-            match clap_mangen::generate_to(Cli::command(), &directory) {
+        Command::Man { folder: directory, markdown } => {
+            let written = if markdown {
+                help::markdown::write_pages(Cli::command(), &directory)
+            } else {
+                clap_mangen::generate_to(Cli::command(), &directory)
+            };
+            match written {
                 Ok(()) => Ok(EXIT_DONE),
                 Err(e) => Err(vec![
                     Diagnostic::new(

@@ -6,13 +6,14 @@ mod markdown;
 
 use super::exit::CommandResult;
 use ::contract::module::Module;
-use ::modules::registry::{MODULES, find};
+use ::modules::registry::{MODULES, find, unambiguous_name};
 use implementation::Implementation;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use playbook::controller_actions::{Action, standalone_actions};
 use playbook::{action_arguments, controller_actions};
 use protocol::arguments::Argument;
 use protocol::unstable::Support;
+use std::borrow::Cow;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use terminal::output::print;
@@ -83,6 +84,13 @@ impl BuiltinModule {
             BuiltinModule::Action(action) => action.name,
         }
     }
+    /// Returns the name, with its collection if the short name means another module.
+    fn unique_name(self) -> Cow<'static, str> {
+        match self {
+            BuiltinModule::Module(module) => unambiguous_name(module),
+            BuiltinModule::Action(action) => action.name.into(),
+        }
+    }
     pub(in crate::cli) fn doc(self) -> &'static str {
         match self {
             BuiltinModule::Module(module) => module.doc,
@@ -131,7 +139,7 @@ impl Modules {
                 to_pretty_json(&all.iter().map(|builtin| builtin.json()).collect())
             }
             (all, Format::Markdown) => markdown::index(
-                all.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))),
+                all.iter().map(|builtin| (builtin.unique_name(), first_sentence(builtin.doc()))),
             ),
         });
         Ok(EXIT_DONE)
@@ -148,14 +156,14 @@ fn write_pages(directory: &Path, selected: &[BuiltinModule], format: Format) -> 
         .iter()
         .map(|builtin| {
             (
-                directory.join(format!("{}.{}", builtin.name(), format.file_extension())),
+                directory.join(format!("{}.{}", builtin.unique_name(), format.file_extension())),
                 builtin.page(format),
             )
         })
         .collect();
     if format == Format::Markdown {
         let index = markdown::index(
-            selected.iter().map(|builtin| (builtin.name(), first_sentence(builtin.doc()))),
+            selected.iter().map(|builtin| (builtin.unique_name(), first_sentence(builtin.doc()))),
         );
         pages.push((directory.join("README.md"), index));
     }
@@ -168,7 +176,7 @@ fn write_pages(directory: &Path, selected: &[BuiltinModule], format: Format) -> 
 
 /// Formats one line per module: its name and the first sentence of its description.
 fn format_list(all: &[BuiltinModule]) -> String {
-    let width = all.iter().map(|builtin| builtin.name().len()).max().unwrap_or(0);
+    let width = all.iter().map(|builtin| builtin.unique_name().len()).max().unwrap_or(0);
     all.iter().fold(String::new(), |mut out, builtin| {
         let mark = match builtin {
             BuiltinModule::Module(module) if Implementation::of(module).is_original => {
@@ -176,7 +184,12 @@ fn format_list(all: &[BuiltinModule]) -> String {
             }
             _ => "",
         };
-        let _ = writeln!(out, "{:width$}  {mark}{}", builtin.name(), first_sentence(builtin.doc()));
+        let _ = writeln!(
+            out,
+            "{:width$}  {mark}{}",
+            builtin.unique_name(),
+            first_sentence(builtin.doc())
+        );
         out
     })
 }

@@ -24,7 +24,7 @@ Examples:
   ansible-inventory -i aws_ec2.yml --list > /tmp/aws.json
   engine snapshot --out snapshot.json --inventory-list aws_ec2.yml=/tmp/aws.json";
 
-/// Build a fact snapshot for `engine diff` from Ansible's fact cache and inventory.
+/// Build a fact snapshot for `engine diff` from Ansible's cache.
 ///
 /// Contacts no host. The snapshot has host names, groups and the facts that `setup` gathers, but no
 /// variables. Run this command in the project's directory with the vault password, so that it can

@@ -26,7 +26,7 @@ const FORMAT_VERSION: u32 = 1;
 /// Tasks are evaluated for at most this many hosts that the question does not require.
 const MAX_EVALUATED_HOSTS: usize = 100;
 
-/// Show where a variable's value comes from, or which tasks manage a resource.
+/// Trace a variable's value, or the tasks that manage a resource.
 ///
 /// For a variable, prints its value, the definition that wins, those that it overrides, and the
 /// variables that it is built from. For a resource, prints the tasks that manage it, the variables

@@ -1,19 +1,23 @@
 //! Renders the module reference as Markdown, for websites and repositories.
 
+use crate::cli::markdown::escape_prose;
 use serde_json::Value;
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 
 /// Renders a module's page from its JSON reference.
 pub(super) fn page(module: &Value) -> String {
     let text = |key: &str| module[key].as_str().unwrap_or_default();
-    let mut out = format!("# {}.{}\n\n{}\n", text("collection"), text("name"), text("description"));
+    let description = escape_prose(text("description"));
+    let mut out = format!("# {}.{}\n\n{description}\n", text("collection"), text("name"));
     let aliases = code_span_list(&module["aliases"]);
     if !aliases.is_empty() {
         let _ = write!(out, "\nAlso {aliases}.\n");
     }
     let arguments = module["arguments"].as_array().map(Vec::as_slice).unwrap_or_default();
     if !arguments.is_empty() {
-        out.push_str("\n## Arguments\n\n| argument | type | default | |\n|---|---|---|---|\n");
+        out.push_str(
+            "\n## Arguments\n\n| Argument | Type | Default | Description |\n|---|---|---|---|\n",
+        );
     }
     write_argument_rows(arguments, "", &mut out);
     let examples = module["examples"].as_array().map(Vec::as_slice).unwrap_or_default();
@@ -50,16 +54,22 @@ fn write_argument_rows(arguments: &[Value], path: &str, out: &mut String) {
         }
         let default = match (&argument["required"], &argument["default"]) {
             (Value::Bool(true), _) => "**required**".to_string(),
-            (_, Value::String(default)) => format!("`{}`", escape_cell(default)),
+            (_, Value::String(default)) if !default.is_empty() => {
+                format!("`{}`", escape_cell(default))
+            }
             _ => String::new(),
         };
         let choices = code_span_list(&argument["choices"]);
         let choices = if choices.is_empty() { choices } else { format!(" One of {choices}.") };
+        let support = match text("support") {
+            "" | "implemented" => String::new(),
+            limitation => format!(" **Support: {limitation}.**"),
+        };
         let _ = writeln!(
             out,
-            "| {names} | {} | {default} | {}{choices} |",
+            "| {names} | {} | {default} | {}{choices}{support} |",
             escape_cell(text("type")),
-            escape_cell(text("description"))
+            escape_cell(&escape_prose(text("description")))
         );
         write_argument_rows(
             argument["options"].as_array().map_or(&[], Vec::as_slice),
@@ -70,11 +80,15 @@ fn write_argument_rows(arguments: &[Value], path: &str, out: &mut String) {
 }
 
 /// Renders an index of modules with links to their pages.
-pub(super) fn index<'a>(modules: impl Iterator<Item = (&'a str, String)>) -> String {
-    modules.fold("# Modules\n\n| | |\n|---|---|\n".to_string(), |mut out, (name, summary)| {
-        let _ = writeln!(out, "| [{name}]({name}.md) | {} |", escape_cell(&summary));
-        out
-    })
+pub(super) fn index(modules: impl Iterator<Item = (impl Display, String)>) -> String {
+    modules.fold(
+        "# Modules\n\n| Module | Purpose |\n|---|---|\n".to_string(),
+        |mut out, (name, summary)| {
+            let _ =
+                writeln!(out, "| [{name}]({name}.md) | {} |", escape_cell(&escape_prose(&summary)));
+            out
+        },
+    )
 }
 
 /// Formats a JSON list of strings as Markdown code spans, separated by commas.
@@ -99,7 +113,7 @@ mod tests {
             "arguments": [
                 {"name": "path", "aliases": ["dest"], "type": "path", "required": true, "choices": [], "description": "Where | to."},
                 {"name": "state", "aliases": [], "type": "text", "required": false, "default": "on", "choices": ["on", "off"], "description": "How\nit is.",
-                 "options": [{"name": "by", "aliases": [], "type": "text", "required": false, "choices": [], "description": "Who."}]},
+                 "options": [{"name": "by", "aliases": [], "type": "text", "required": false, "choices": [], "description": "<Who> `<a>`.", "support": "ignored"}]},
             ],
             "examples": [{"path": "/a"}],
         });
@@ -109,7 +123,7 @@ mod tests {
             "Also `y`.",
             "| `path`<br>`dest` | path | **required** | Where \\| to. |",
             "| `state` | text | `on` | How it is. One of `on`, `off`. |",
-            "| `state.by` | text |  | Who. |",
+            "| `state.by` | text |  | \\<Who> `<a>`. **Support: ignored.** |",
             "    path: /a",
         ] {
             assert!(page.lines().any(|l| l == line), "{line}\n{page}");

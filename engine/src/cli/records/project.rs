@@ -10,7 +10,7 @@ use terminal::escape::escape_single_line;
 use terminal::output::print;
 use terminal::plural::pluralize;
 
-/// Adopt or settle resources, or rename or forget a project, in the hosts' records.
+/// Adopt or settle resources, or rename or forget a project.
 ///
 /// Hosts record each managed resource under the name of the project that declared it;
 /// `engine history` shows these names. These commands change only the records, not the resources.
