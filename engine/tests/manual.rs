@@ -10,6 +10,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod help;
+mod reference;
+
 use crate::support::{join_comments, launcher, replace_owner};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -209,6 +212,10 @@ fn run_console_block(sandbox: &mut Sandbox, lines: &[&str]) -> (String, String) 
     (corrected, mismatches)
 }
 
+fn should_update_pages() -> bool {
+    std::env::var_os("ENGINE_MANUAL").is_some_and(|mode| mode == "write")
+}
+
 /// Runs a page from top to bottom and returns its mismatches.
 fn check_page(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap();
@@ -227,7 +234,7 @@ fn check_page(path: &Path) -> String {
             }
         }
     }
-    if std::env::var_os("ENGINE_MANUAL").is_some_and(|mode| mode == "write") && page != text {
+    if should_update_pages() && page != text {
         std::fs::write(path, page).unwrap();
     }
     if mismatches.is_empty() { mismatches } else { format!("{}:\n{mismatches}", path.display()) }
@@ -252,6 +259,38 @@ fn every_page_shows_what_the_program_prints() {
         mismatches.is_empty(),
         "set `ENGINE_MANUAL=write` to update the pages with the actual output\n\n{mismatches}"
     );
+}
+
+/// Output that is nothing but `…` shows the reader nothing, and matches whatever is printed.
+#[test]
+fn every_example_shows_some_output() {
+    let mut hidden = Vec::new();
+    for page in pages() {
+        for part in parse_page(&std::fs::read_to_string(&page).unwrap()) {
+            let Part::Console(lines) = part else { continue };
+            let examples = lines.chunk_by(|_, next| !next.starts_with("$ "));
+            hidden.extend(
+                examples
+                    .filter(|example| matches!(example, [_, output] if output.trim() == "…"))
+                    .map(|example| format!("{}: {}", page.display(), example[0])),
+            );
+        }
+    }
+    assert_eq!(hidden, Vec::<String>::new());
+}
+
+#[test]
+fn every_page_is_in_the_summary_and_the_readme() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let [summary, readme] = ["docs/SUMMARY.md", "../README.md"]
+        .map(|name| std::fs::read_to_string(root.join(name)).unwrap());
+    for entry in std::fs::read_dir(root.join("docs")).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        if name != "SUMMARY.md" {
+            assert!(summary.contains(&format!("]({name})")), "SUMMARY.md lacks {name}");
+            assert!(readme.contains(&format!("](engine/docs/{name})")), "README.md lacks {name}");
+        }
+    }
 }
 
 /// Returns the commands that a page mentions without running them: in inline code or in blocks

@@ -1,7 +1,7 @@
 //! Checks module declarations and imports: no cycles between the top-level modules of a crate, no
 //! deprecated aliases, and no forgotten test files.
 
-use crate::support::source::{SourceModule, read_crate};
+use crate::support::source::{SourceModule, product_modules, read_crate};
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use std::collections::BTreeSet;
@@ -21,14 +21,6 @@ const CRATES: [&str; 8] = [
 
 fn repository_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(name)
-}
-
-/// Reads the library and the program in a source directory, without their tests.
-fn product_modules(directory: &Path) -> Vec<SourceModule> {
-    let is_test = |name: &String| name.ends_with("tests") || name == "test_support";
-    let roots = ["lib.rs", "main.rs"].map(|name| directory.join(name));
-    let modules = roots.iter().filter(|root| root.exists()).flat_map(|root| read_crate(root));
-    modules.filter(|module| !module.name.iter().any(is_test)).collect()
 }
 
 /// Returns the `compat` modules of all crates under `engine` and `modules`, and the other modules.

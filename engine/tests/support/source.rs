@@ -10,6 +10,8 @@ pub(crate) struct SourceModule {
     pub(crate) name: Vec<String>,
     pub(crate) file: PathBuf,
     pub(crate) paths: Vec<UsedPath>,
+    /// Its tokens, without those of its submodules.
+    pub(crate) code: Vec<TokenTree>,
 }
 
 /// A path in an import, a type or an expression.
@@ -25,6 +27,14 @@ pub(crate) fn read_crate(root: &Path) -> Vec<SourceModule> {
     let mut modules = Vec::new();
     read_module(Vec::new(), root, root.parent().unwrap(), tokenize(root), &mut modules);
     modules
+}
+
+/// Reads the library and the program in a source directory, without their tests.
+pub(crate) fn product_modules(directory: &Path) -> Vec<SourceModule> {
+    let is_test = |name: &String| name.ends_with("tests") || name == "test_support";
+    let roots = ["lib.rs", "main.rs"].map(|name| directory.join(name));
+    let modules = roots.iter().filter(|root| root.exists()).flat_map(|root| read_crate(root));
+    modules.filter(|module| !module.name.iter().any(is_test)).collect()
 }
 
 fn tokenize(file: &Path) -> TokenStream {
@@ -59,10 +69,10 @@ fn read_module(
     }
     let mut paths = Vec::new();
     collect_paths(&code, &[], &mut paths);
-    modules.push(SourceModule { name, file: file.to_owned(), paths });
+    modules.push(SourceModule { name, file: file.to_owned(), paths, code });
 }
 
-fn is_word(token: &TokenTree, word: &str) -> bool {
+pub(crate) fn is_word(token: &TokenTree, word: &str) -> bool {
     matches!(token, TokenTree::Ident(name) if name == word)
 }
 
