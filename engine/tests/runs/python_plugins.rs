@@ -230,6 +230,23 @@ class ActionModule(ActionBase):
 }
 
 #[test]
+fn an_action_is_asked_for_a_diff_only_on_request() {
+    let project = project(false, "\n    - note_diff: {}\n    - {note_diff: {}, diff: true}");
+    project.write(
+        "action_plugins/note_diff.py",
+        "from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        with open('asked', 'a') as file:
+            print(self._task.diff, self._play_context.diff, file=file)
+        return {}
+",
+    );
+    project.run(0, APPLY);
+    assert_eq!(project.lines("asked"), ["False False", "True True"]);
+}
+
+#[test]
 fn a_lookup_runs_other_lookups_through_the_loader() {
     let project = project(
         false,

@@ -110,12 +110,14 @@ fn plugin_context(
     let (target, check_mode) = (resolve_target(ctx, scope)?, !applies_all_changes(ctx, scope)?);
     let async_seconds =
         ctx.numeric_keyword(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
+    // For a diff, some plugins render the host's file as a template on the controller.
+    let wants_diff = ctx.wants_diff();
     let task = [
         ("name", Value::str(&ctx.task_info.name)),
         ("action", Value::str(library::unprefixed_name(&ctx.task.action.module))),
         ("args", args.into()),
         ("check_mode", check_mode.into()),
-        ("diff", true.into()),
+        ("diff", wants_diff.into()),
         ("no_log", scope.hidden.into()),
         ("async_val", Value::Int(async_seconds as i64)),
         ("delegate_to", target.delegate.as_deref().map_or(Value::Null, Value::str)),
@@ -137,7 +139,7 @@ fn plugin_context(
     let play = [
         ("name", Value::str(name)),
         ("check_mode", check_mode.into()),
-        ("diff", true.into()),
+        ("diff", wants_diff.into()),
         ("no_log", scope.hidden.into()),
         ("connection", connection_name.into()),
         ("remote_addr", address.into()),

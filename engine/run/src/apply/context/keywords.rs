@@ -16,6 +16,14 @@ impl TaskContext<'_> {
         self.bool_keyword_or(keyword, false)
     }
 
+    /// Returns true if the `diff` keyword is set, or else `--diff`.
+    pub(crate) fn wants_diff(&self) -> bool {
+        match self.inherited.innermost_keyword("diff") {
+            Some(_) => self.bool_keyword("diff").unwrap_or(false),
+            None => self.run.fleet.options.diff,
+        }
+    }
+
     /// Returns the value of a boolean keyword in `scope`, such as a loop item's scope, or false if
     /// it is unset.
     pub(crate) fn bool_keyword_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {

@@ -187,10 +187,7 @@ impl TaskContext<'_> {
 
     /// Adds `diff` to the result if `--diff` or the `diff` keyword is set.
     fn with_diff(&self, mut result: ActionResult) -> ActionResult {
-        let wants_diff = match self.inherited.innermost_keyword("diff") {
-            Some(_) => self.bool_keyword("diff").unwrap_or(false),
-            None => self.run.fleet.options.diff,
-        };
+        let wants_diff = self.wants_diff();
         // A module may return this only for `--diff`.
         let module_diff = result.returns.shift_remove(&Value::str("_diff"));
         if !wants_diff || result.status == Status::Unknown || result.returns.contains_key("diff") {
