@@ -16,7 +16,7 @@ import reference
 from grammar import FAMILIES
 
 HERE = Path(__file__).resolve().parent
-ENGINE_TEST = "template::golden_tests::generated::"
+ENGINE_TEST = "template::golden_tests::generated::generated_templates_give_the_recorded_answers"
 CARGO_TEST = ["cargo", "test", "--quiet", "--profile", "quick", "--package", "engine-language", "--lib", "--"]
 STARTUP_SECONDS = 30
 SECONDS_PER_TEMPLATE = 0.005
@@ -34,7 +34,7 @@ def engine_answers(templates: list[str], test_binary: str | None) -> list[str]:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "templates.json").write_text(json.dumps(templates))
         command = [test_binary] if test_binary else CARGO_TEST
-        environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory}
+        environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory, "ENGINE_ANSIBLE_CORE_VERSION": reference.VERSION}
         subprocess.run([*command, "--list"], cwd=HERE, check=True, stdout=subprocess.DEVNULL)
         # The test is built now, so that the timeout only catches a template that hangs.
         timeout = STARTUP_SECONDS + len(templates) * SECONDS_PER_TEMPLATE

@@ -12,14 +12,20 @@ from typing import Any
 
 from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.loader import init_plugin_loader
-from ansible.template import Templar, trust_as_template
+from ansible.release import __version__ as VERSION
+from ansible.template import Templar
+
+try:
+    from ansible.template import trust_as_template
+except ImportError:  # Before 2.19, every string is trusted.
+    trust_as_template = str
 
 # A generated operand can ask for a string or a power of any size.
 MAX_MEMORY_BYTES = 1 << 30
 TIMEOUT_SECONDS = 2
 
 # What `type_debug` returns for an operand that has failed.
-DEFERRED_ERRORS = ("'CapturedExceptionMarker'", "'UndefinedMarker'")
+DEFERRED_ERRORS = ("'CapturedExceptionMarker'", "'UndefinedMarker'", "'AnsibleUndefined'")
 
 ESCAPES = {9: "\\t", 10: "\\n", 13: "\\r", 34: '\\"', 39: "\\'", 92: "\\\\"}
 
@@ -30,7 +36,7 @@ def canonical(value: Any) -> str:
         value = value.encode("utf-8", "surrogateescape")
     if isinstance(value, bytes):
         return "'" + "".join(ESCAPES.get(byte, chr(byte) if 32 <= byte < 127 else f"\\x{byte:02x}") for byte in value) + "'"
-    if isinstance(value, list):
+    if isinstance(value, (list, tuple)):
         return "[" + ", ".join(map(canonical, value)) + "]"
     if isinstance(value, dict):
         return "{" + ", ".join(f"{canonical(key)}: {canonical(item)}" for key, item in value.items()) + "}"

@@ -8,6 +8,7 @@ use super::cache::{self, Cache};
 use host::files::content::large_content::LargeContent;
 pub use import_scan::imports_ansible;
 use language::collections::installed::PYTHON_PACKAGES_DIR;
+use language::core_version;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use serde::{Deserialize, Serialize};
 use std::fs;
@@ -26,14 +27,18 @@ const BINARY_TAGS: &str =
     "cp312-cp312-manylinux2014_x86_64.manylinux_2_17_x86_64.manylinux_2_28_x86_64";
 const PORTABLE_TAGS: &str = "py3-none-any";
 
-/// The name, version, tags and SHA-256 of the wheels that a new lock file gets.
-const DEFAULT_WHEELS: [[&str; 4]; 5] = [
-    [
-        "ansible-core",
-        "2.21.5",
-        PORTABLE_TAGS,
-        "08886f9f3e23d129aa98a01271c4a47833516e1cb7c737a246788cb474f41222",
-    ],
+/// The version and SHA-256 of the ansible-core wheel of each supported release series.
+const CORE_WHEELS: [[&str; 2]; 6] = [
+    ["2.16.20", "7a6fcaba5fbc002013ddbd2053f35c5b1b03aa7fb9e9cec55b620dc61e560158"],
+    ["2.17.14", "34a49582a57c2f2af17ede2cefd3b3602a2d55d22089f3928570d52030cafa35"],
+    ["2.18.19", "00f53c10d97ce001f6e49857820901b3e8d2f234cb9f5fd9fdf8092c14109fa0"],
+    ["2.19.15", "076385c72c2a9f721b9f293e9c3cfac8106d7e130d17aadce6952634db50ffff"],
+    ["2.20.10", "2c7a88ff9bf36a9cfb3bc3838fa6222ea54feedf7f7d94ef9a2ae7591345bfdc"],
+    ["2.21.5", "08886f9f3e23d129aa98a01271c4a47833516e1cb7c737a246788cb474f41222"],
+];
+
+/// The name, version, tags and SHA-256 of the other wheels that a new lock file gets.
+const DEPENDENCY_WHEELS: [[&str; 4]; 4] = [
     [
         "jinja2",
         "3.1.6",
@@ -75,7 +80,7 @@ pub struct Wheel {
 }
 
 impl Wheel {
-    /// Returns the wheels that this version of `engine` pins.
+    /// Returns the wheels that this version of `engine` pins for the project's ansible-core version.
     pub fn defaults() -> Vec<Wheel> {
         let wheel = |[name, version, tags, sha256]: [&str; 4]| Wheel {
             name: name.to_owned(),
@@ -83,7 +88,11 @@ impl Wheel {
             file: format!("{}-{version}-{tags}.whl", name.replace('-', "_")),
             archive: format!("sha256:{sha256}"),
         };
-        DEFAULT_WHEELS.map(wheel).into()
+        let core = CORE_WHEELS
+            .into_iter()
+            .find(|[version, _]| core_version::current().has_series_of(version))
+            .map(|[version, sha256]| ["ansible-core", version, PORTABLE_TAGS, sha256]);
+        core.into_iter().chain(DEPENDENCY_WHEELS).map(wheel).collect()
     }
 
     /// Returns true if the names are safe to use in paths and URLs.
@@ -218,5 +227,9 @@ mod tests {
         assert_eq!(wheels[0].version, language::ANSIBLE_CORE_VERSION);
         assert_eq!(wheels[0].file, format!("ansible_core-{}-py3-none-any.whl", wheels[0].version));
         assert!(wheels.iter().all(Wheel::has_safe_names));
+        assert_eq!(
+            CORE_WHEELS.map(|[version, _]| version.to_owned()),
+            core_version::RELEASES.map(|release| release.to_string())
+        );
     }
 }

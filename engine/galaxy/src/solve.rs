@@ -388,6 +388,9 @@ impl<'a> Solver<'a> {
 /// Returns the error for a collection that requires a different ansible-core version.
 pub(super) fn incompatible_core_error(name: &str, why: &str) -> Diagnostic {
     let error = Diagnostic::input(format!("the collection `{name}` cannot be installed: {why}"));
+    let error = error.hint(
+        "`ansible_core_version` in the `[engine]` section of `ansible.cfg` selects another version of ansible-core",
+    );
     error.hint(
         "`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` installs it anyway",
     )

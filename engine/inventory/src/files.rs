@@ -2,7 +2,7 @@
 //! hosts.
 
 use super::origins::Owner;
-use super::{PlaybookVars, UnreadableVars, Var, Vars};
+use super::{Inventory, PlaybookVars, UnreadableVars, Var, Vars};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
@@ -133,6 +133,21 @@ impl VarsDirs {
         } else {
             [plain, top_level_sops_files, nested_sops_files].concat()
         })
+    }
+}
+
+impl Inventory {
+    /// Returns true for a file such as `group_vars/web.license` or `host_vars/README.md`. It is read
+    /// in case a task adds a group or host of that name, but is probably not a variables file.
+    #[doc(hidden)]
+    pub fn is_stray_variables_file(&self, path: &Path) -> bool {
+        let Some(name) = path.file_name().and_then(|name| name.to_str()) else { return false };
+        let is_in = |directory: &str| path.parent().is_some_and(|dir| dir.ends_with(directory));
+        let has_other_extension = name.contains('.')
+            && !EXTENSIONS.iter().any(|known| !known.is_empty() && name.ends_with(known));
+        has_other_extension
+            && (is_in("group_vars") && !self.groups.contains_key(name)
+                || is_in("host_vars") && !self.hosts.contains_key(name))
     }
 }
 

@@ -3,7 +3,6 @@
 pub(crate) mod constructed;
 pub(crate) mod ini;
 pub(crate) mod machines;
-pub mod python_literal;
 pub(crate) mod script;
 pub(crate) mod substitute_hosts;
 pub(crate) mod toml;

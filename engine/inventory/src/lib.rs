@@ -22,7 +22,6 @@ mod unreadable;
 
 pub use export::Format;
 use files::VarsDirs;
-pub use formats::python_literal;
 pub use formats::substitute_hosts::{PLACEHOLDER_SOURCE, SubstituteHosts};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};

@@ -9,6 +9,7 @@ pub mod commands;
 mod compat;
 pub mod configuration;
 pub mod confinement;
+pub mod core_version;
 pub mod diagnostic;
 pub mod environment;
 pub mod files;
@@ -17,6 +18,7 @@ mod offline;
 pub mod plugins;
 pub mod printable;
 pub mod python;
+pub mod python_literal;
 pub mod source;
 pub mod template;
 #[doc(hidden)]
@@ -25,5 +27,6 @@ mod url_passwords;
 pub mod vault;
 pub mod yaml;
 
-/// The ansible-core version whose language this crate implements.
+/// The ansible-core version whose language this crate implements, unless a project selects another
+/// in [`core_version`].
 pub const ANSIBLE_CORE_VERSION: &str = "2.21.5";

@@ -3,8 +3,10 @@
 //!
 //! `syntax` parses templates, `values` defines their runtime values, and `rendering` evaluates
 //! them. `filters`, `jinja_tests`, `lookups` and `functions` provide the built-ins, and
-//! `environment` assembles everything. Each module imports only those listed before it.
+//! `environment` assembles everything. Each module imports only those listed before it, and
+//! `before_2_19`, which has the rules of older versions of ansible-core.
 
+mod before_2_19;
 mod datetime;
 mod environment;
 mod filters;
@@ -26,6 +28,7 @@ use crate::source::{Source, SourceLocation};
 use crate::vault::Vault;
 use crate::yaml::Node;
 pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
+pub use before_2_19::fact_value;
 use environment::Environments;
 pub use plugins::missing_plugin_error;
 use protocol::model::text::Text;
@@ -145,6 +148,19 @@ impl Templates {
                 )
             }
         }
+    }
+
+    /// Renders the value of `loop`.
+    ///
+    /// # Errors
+    /// The same as [`Templates::render_value`].
+    #[doc(hidden)]
+    pub fn render_loop_items(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
+        if !before_2_19::loops_keep_omit() {
+            return self.render_value(node, scope);
+        }
+        let items = self.render_in_frame(scope, |frame| evaluate::render_loop_node(node, frame));
+        self.report_secrets(items, scope)
     }
 
     /// Evaluates a condition (`when`, `that`, `until`, `changed_when`): a boolean, or a string with

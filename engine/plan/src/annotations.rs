@@ -29,6 +29,10 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_observed: bool,
+    /// The ansible-core version whose rules the plan was made with, unless it is the default.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ansible_core: Option<String>,
     /// The reviewed calls. `None` in plans from releases that recorded only the subject of an
     /// unknown task, and in plans that cannot be applied.
     #[doc(hidden)]

@@ -343,12 +343,14 @@ impl Fleet {
     }
 
     /// Returns the warnings about the current playbook's `group_vars/` and `host_vars/`, without those
-    /// that the inventory has because it is in the same directory.
+    /// that the inventory has because it is in the same directory, or that are about stray files.
     pub(crate) fn playbook_vars_warnings(&self) -> Vec<Diagnostic> {
         let mut warnings = read(&self.playbook_vars).warnings.clone();
         let inventory = read(&self.inventory);
         warnings.retain(|warning| {
-            inventory.warnings.iter().all(|other| other.summary != warning.summary)
+            let file = warning.place.as_ref().map(|place| place.source.path());
+            !file.is_some_and(|file| inventory.is_stray_variables_file(file))
+                && inventory.warnings.iter().all(|other| other.summary != warning.summary)
         });
         warnings
     }

@@ -1,6 +1,7 @@
 //! Finds variable uses whose meaning changed in ansible-core 2.19. Conditions are checked in
 //! `conditions`.
 
+use language::core_version::{OLDER_VERSION_HINT, is_before_2_19};
 use language::diagnostic::Diagnostic;
 use language::source::SourceLocation;
 use language::yaml::Node;
@@ -32,6 +33,9 @@ impl TemplatingChanges {
     /// Records the variables whose template renders a string that looks like a list or dictionary,
     /// or may render nothing.
     pub(super) fn add_variables(&mut self, vars: &Vars) {
+        if is_before_2_19() {
+            return;
+        }
         for (name, node) in vars {
             let Some(template) = node.as_str().filter(|text| is_composed(text)) else { continue };
             if looks_like_collection(template) {
@@ -56,7 +60,7 @@ impl TemplatingChanges {
             task.looped
                 .iter()
                 .map(|task_loop| task_loop.items.clone())
-                .filter(|items| items.as_str().is_some()),
+                .filter(|items| items.as_str().is_some() && !is_before_2_19()),
         );
     }
 
@@ -67,6 +71,7 @@ impl TemplatingChanges {
                 .at(location)
                 .note(STRING_NOT_CONVERTED)
                 .hint(STRING_NOT_CONVERTED_HINT)
+                .hint(OLDER_VERSION_HINT)
         };
         let mut warnings = Vec::new();
         for node in &self.loops {
@@ -97,7 +102,9 @@ impl TemplatingChanges {
                 let warning =
                     Diagnostic::input(format!("`{name}` may be null, which has no length"))
                         .at(location);
-                warnings.push(warning.note(EMPTY_IS_NULL).hint(EMPTY_IS_NULL_HINT));
+                warnings.push(
+                    warning.note(EMPTY_IS_NULL).hint(EMPTY_IS_NULL_HINT).hint(OLDER_VERSION_HINT),
+                );
             }
             for name in variables_with_diff_read(text)
                 .filter(|name| self.results_without_diff.contains(*name))

@@ -2,6 +2,7 @@
 
 use super::{Finding, Severity};
 use inventory::Inventory;
+use language::core_version::OLDER_VERSION_HINT;
 use language::diagnostic::Diagnostic;
 use language::template::{NonBooleanType, Templates};
 use language::yaml::{Data, Node};
@@ -96,7 +97,8 @@ impl Conditions {
             );
             let error = Diagnostic::input(summary)
                 .at(node.place())
-                .hint(format!("write `{}`", non_boolean.mended));
+                .hint(format!("write `{}`", non_boolean.mended))
+                .hint(OLDER_VERSION_HINT);
             let severity = if non_boolean.always { Severity::Error } else { Severity::Warning };
             Some(Finding {
                 weight: severity,

@@ -12,6 +12,7 @@ pub(crate) mod pull;
 pub(crate) mod settings;
 
 use super::setup::config::Config;
+use std::sync::OnceLock;
 
 /// The exit code for usage errors, matching Python's `argparse`.
 const EXIT_USAGE: u8 = 2;
@@ -25,5 +26,8 @@ fn configured_verbosity(config: &Config) -> u8 {
         .unwrap_or_default()
 }
 
-/// The version that these programs print.
-const VERSION: &str = "[core 2.21.5] engine";
+/// Returns the version that these programs print.
+fn version() -> &'static str {
+    static VERSION: OnceLock<String> = OnceLock::new();
+    VERSION.get_or_init(|| format!("[core {}] engine", language::core_version::current()))
+}

@@ -280,6 +280,7 @@ pub(super) fn load_and_validate(
     } else {
         Session::open(&hosts, &playbook, &connection, true)?
     };
+    require_same_core_version(path, annotations.ansible_core.as_deref())?;
     let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
     // The new plan is only compared, so it need not record what tasks would be allowed.
     let is_strict = session.is_strict();
@@ -383,6 +384,23 @@ pub(super) fn load_and_validate(
         extras,
         undo,
     })
+}
+
+/// Fails unless templates follow the same rules as when the plan was made.
+fn require_same_core_version(path: &Path, planned: Option<&str>) -> Result<(), Vec<Diagnostic>> {
+    let current = language::core_version::description();
+    if planned == current.as_deref() {
+        return Ok(());
+    }
+    let [planned, current] = [planned, current.as_deref()]
+        .map(|version| version.unwrap_or(language::ANSIBLE_CORE_VERSION));
+    let summary = format!(
+        "the plan `{}` was made for ansible-core {planned}, but this run is for {current}",
+        path.display()
+    );
+    Err(vec![Diagnostic::new(Kind::Stale, summary).hint(
+        "set `ENGINE_ANSIBLE_CORE_VERSION` and `ANSIBLE_JINJA2_NATIVE` as they were for the plan, or plan again",
+    )])
 }
 
 /// Writes a plan back to its file, unless the file has been removed or now contains another plan.

@@ -1,9 +1,9 @@
 //! INI inventories: host lines, `[group]`, `[group:vars]` and `[group:children]`.
 
-use super::python_literal;
 use crate::Var;
 use crate::builder::InventoryBuilder;
 use language::diagnostic::Diagnostic;
+use language::python_literal;
 use language::source::{Source, SourceLocation};
 use std::collections::HashSet;
 

@@ -3,6 +3,7 @@
 
 use super::functions::{globals, loops, macros, methods, operators};
 use super::rendering::{self, condition, evaluate, files, partial, printed};
+use super::scope::settings::allows_broken_conditions;
 use super::syntax::delimiters::Syntax;
 use super::syntax::rewrite::{self, OutputMode, rewrite};
 use super::syntax::{is_template, template_name};
@@ -86,9 +87,15 @@ impl Environments {
     /// It is a list or dictionary, or has a syntax error.
     pub(super) fn check_condition_syntax(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
+            Data::Str(text) if condition::is_rendered_first(text) => {
+                self.check_text(text, node.place())
+            }
             Data::Str(text) => condition::expression_to_template(text)
-                .map_or(Ok(()), |template| self.check_text(&template, node.place())),
-            Data::Map(_) | Data::List(_) => Err(Box::new(condition::not_a_string_error(node))),
+                .map_or(Ok(()), |template| self.check_text(&template, node.place()))
+                .map_err(|error| Box::new(condition::with_embedded_template_hint(*error, text))),
+            Data::Map(_) | Data::List(_) if !allows_broken_conditions() => {
+                Err(Box::new(condition::not_a_string_error(node)))
+            }
             _ => Ok(()),
         }
     }

@@ -10,6 +10,7 @@ mod numbers;
 pub(crate) mod passwords;
 pub(crate) mod text;
 
+use super::before_2_19::verbatim;
 use super::scope::omit::{OMIT, contains_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
 use super::values::convert::{text_of, to_jinja, to_plain_data};
@@ -101,10 +102,16 @@ fn filter_error(name: &str, error: Error) -> Error {
     plugin_error("filter", &format!("{prefix}{name}"), error)
 }
 
+/// Returns the function that marks this filter's result, if the result is verbatim text.
+fn result_marker(filter: &str) -> fn(JinjaValue) -> JinjaValue {
+    if verbatim::FILTERS.contains(&filter) { verbatim::mark } else { std::convert::identity }
+}
+
 /// Registers all built-in filters in a Jinja environment.
 pub(crate) fn register_filters(environment: &mut Environment<'static>) {
     for (name, filter) in DATA_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;
+        let finish = result_marker(name);
         environment.add_filter(
             *name,
             move |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
@@ -143,12 +150,13 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                     }
                     _ => filtered,
                 };
-                Ok(to_jinja(filtered))
+                Ok(finish(to_jinja(filtered)))
             },
         );
     }
     for (name, filter) in VALUE_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;
+        let finish = result_marker(name);
         let accepts_undefined = matches!(*name, "default" | "d" | "mandatory");
         environment.add_filter(
             *name,
@@ -170,6 +178,7 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                     .map_err(|e| filter_error(name, e))?;
                 filter(state, &call)
                     .map(ChainableUndefined::unchain)
+                    .map(finish)
                     .map_err(|e| filter_error(name, e))
             },
         );

@@ -2,12 +2,13 @@
 
 mod networks;
 
+use super::before_2_19;
 use super::filters::network::address::Address;
 use super::filters::text::patterns::regex_test;
 use super::filters::text::urls::Url;
 use super::filters::text::versions::version_test;
 use super::rendering::plugins;
-use super::values::call_arguments::{Call, to_float};
+use super::values::call_arguments::{Call, is_missing_else, to_float};
 use super::values::convert::{list_of, text_of, to_plain_data};
 use super::values::errors::{plugin_error, template_error};
 use super::values::keys::Keys;
@@ -145,7 +146,10 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
         let test = *test;
         environment.add_test(*name, move |args: Rest<ValueOrKwargs>| -> Result<bool, Error> {
             let call = Call::filter(args)?;
-            if call.is_undefined() {
+            if call.is_undefined() && before_2_19::is_false_for_undefined(name) {
+                return Ok(false);
+            }
+            if call.is_undefined() && !is_missing_else(&call.value) {
                 return Err(call
                     .value
                     .get_attr("_")

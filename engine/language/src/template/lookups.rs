@@ -329,7 +329,7 @@ fn render_terms_and_run(
         ("first_found", None) => render_defined_terms(std::slice::from_ref(terms), frame)?
             .pop()
             .unwrap_or_else(|| Value::list([])),
-        _ => render_node(terms, frame)?,
+        _ => evaluate::render_loop_node(terms, frame)?,
     };
     let secret = matches!(value, Value::Secret(_));
     let term_values = match value.reveal() {

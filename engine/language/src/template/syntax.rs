@@ -4,7 +4,7 @@
 pub(crate) mod delimiters;
 pub(crate) mod free_variables;
 mod isolated_imports;
-mod literal;
+pub(crate) mod literal;
 pub(crate) mod non_boolean;
 mod repair;
 pub(crate) mod rewrite;

@@ -139,7 +139,7 @@ pub(crate) async fn dispatch(
     }
     match name {
         "debug" => debug_and_fail::debug(ctx, scope, &args),
-        "fail" => debug_and_fail::fail(&args),
+        "fail" => debug_and_fail::fail(ctx, &args),
         "set_fact" => facts::set_fact(ctx, scope, args),
         "include_vars" => include_vars::include_vars(ctx, scope, &args),
         "validate_argument_spec" => argument_spec::validate(ctx, scope, &args),

@@ -118,7 +118,8 @@ pub(crate) fn listing(
     occurrence: &PlayOccurrence,
     dir: &Path,
 ) -> Result<PlayListing, Vec<Diagnostic>> {
-    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
+    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, occurrence, dir)?;
+    hosts::warn_about_unmatched_parts(run, &pattern, &occurrence.play.hosts);
     let instance =
         instantiate_play(run, occurrence, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
     let (_, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
@@ -180,7 +181,9 @@ async fn run_selected(
 ) -> Result<(), Vec<Diagnostic>> {
     run.package_tasks.begin_play();
     // Groups may be missing only because the inventory is incomplete.
-    if !run.is_tolerant() {
+    if run.is_tolerant() {
+        hosts::warn_about_unmatched_parts(run, &pattern, &occurrence.play.hosts);
+    } else {
         check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
     }
     offline::begin_play(run, &name, &hosts, dir, &occurrence.play.place);

@@ -3,7 +3,7 @@
 use super::scope::HostvarsScopes;
 use super::{PlayInstance, RoleInstance, VariableSources, read};
 use indexmap::IndexSet;
-use language::ANSIBLE_CORE_VERSION;
+use language::core_version;
 use language::template::{Binding, Scope};
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
@@ -354,13 +354,12 @@ fn role_variable(scope: &VariableSources, name: &str) -> Option<Binding> {
 
 /// Returns the value of `ansible_version`: the ansible-core version that the engine emulates.
 fn version() -> Value {
-    let mut map = Map::default();
-    map.insert(Value::str("full"), ANSIBLE_CORE_VERSION.into());
-    for (name, part) in
-        ["major", "minor", "revision"].into_iter().zip(ANSIBLE_CORE_VERSION.split('.'))
-    {
-        map.insert(Value::str(name), part.parse::<i64>().unwrap_or_default().into());
-    }
-    map.insert(Value::str("string"), ANSIBLE_CORE_VERSION.into());
-    map.into()
+    let version = core_version::current();
+    Value::map([
+        ("full", Value::from(version.to_string())),
+        ("major", Value::Int(2)),
+        ("minor", Value::Int(version.minor.into())),
+        ("revision", Value::Int(version.patch.into())),
+        ("string", Value::from(version.to_string())),
+    ])
 }

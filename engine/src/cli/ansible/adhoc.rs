@@ -81,7 +81,7 @@ pub(crate) struct RunTask {
 
 /// Run a single task on hosts, with the options and exit codes of `ansible`.
 #[derive(Debug, Parser)]
-#[command(name = "ansible", version = super::VERSION, max_term_width = 100)]
+#[command(name = "ansible", version = super::version(), max_term_width = 100)]
 pub(crate) struct AdHoc {
     #[command(flatten)]
     options: AdHocOptions,

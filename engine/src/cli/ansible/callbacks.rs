@@ -74,7 +74,7 @@ pub(crate) fn start_callbacks(
     for name in &enabled {
         if let Some(file) = find_file(name) {
             python_callbacks.push(python_callback(config, name, file.path.clone()));
-        } else if let Some(builtin) = builtin_callback(config, name) {
+        } else if let Some(builtin) = builtin_callback(config, name, run_info) {
             listeners.extend(builtin);
         } else if let Some(path) = find_in_collection(name, run_info) {
             python_callbacks.push(python_callback(config, name, path));
@@ -264,7 +264,11 @@ fn option_value(config: &Config, spec: &Json) -> Json {
 
 /// Creates the named built-in callback with its documented options. Returns `None` if there is no
 /// such callback, and `Some(None)` if it is misconfigured.
-fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
+fn builtin_callback(
+    config: &Config,
+    name: &str,
+    run_info: &RunInfo,
+) -> Option<Option<Box<dyn Listener>>> {
     let is_on = |variable: &str, section: &str, key: &str, fallback: bool| {
         config.flag(variable, section, key).unwrap_or(fallback)
     };
@@ -284,6 +288,8 @@ fn builtin_callback(config: &Config, name: &str) -> Option<Option<Box<dyn Listen
                 "summary_only",
                 false,
             );
+            // Only Ansible's output has the task headings that the timestamps belong to.
+            let summary_only = summary_only || !run_info.may_replace_stdout;
             Some(Box::new(ProfileTasks::new(max_rows, order, summary_only)))
         }
         "log_plays" => {

@@ -14,7 +14,7 @@ use terminal::output::{eprint, print};
 
 /// Run tasks interactively, with the options of `ansible-console`.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-console", version = super::VERSION, max_term_width = 100, after_help = HELP)]
+#[command(name = "ansible-console", version = super::version(), max_term_width = 100, after_help = HELP)]
 pub(crate) struct ConsoleProgram {
     #[command(flatten)]
     options: AdHocOptions,

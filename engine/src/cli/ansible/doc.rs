@@ -24,7 +24,7 @@ use terminal::output::{eprint, print};
 
 /// Show documentation for modules, plugins and roles, with the options of `ansible-doc`.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-doc", version = super::VERSION, max_term_width = 100)]
+#[command(name = "ansible-doc", version = super::version(), max_term_width = 100)]
 pub(crate) struct DocProgram {
     /// Modules, plugins or roles to show; with `--list`, namespaces, collections or search terms to
     /// filter by

@@ -16,7 +16,7 @@ use terminal::output::{eprint, print, print_yaml};
 ///
 /// Exactly one of `--list`, `--host` and `--graph` is required.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-inventory", version = super::VERSION, max_term_width = 100)]
+#[command(name = "ansible-inventory", version = super::version(), max_term_width = 100)]
 pub(crate) struct InventoryProgram {
     #[command(flatten)]
     hosts: InventoryOptions,

@@ -20,7 +20,7 @@ use terminal::paint::Paint;
 ///
 /// At least one playbook is required.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-playbook", version = super::VERSION, max_term_width = 100)]
+#[command(name = "ansible-playbook", version = super::version(), max_term_width = 100)]
 pub(super) struct Options {
     #[command(flatten)]
     pub(super) hosts: InventoryOptions,

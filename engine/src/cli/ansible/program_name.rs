@@ -2,9 +2,10 @@
 //! options, output and exit codes.
 
 use super::{
-    EXIT_OPTIONS_ERROR, EXIT_USAGE, VERSION, adhoc, console, doc, inventory, playbook, pull,
-    settings,
+    EXIT_OPTIONS_ERROR, EXIT_USAGE, adhoc, console, doc, inventory, playbook, pull, settings,
+    version,
 };
+use crate::cli::setup::config::Config;
 use crate::cli::{galaxy, vault};
 use clap::Parser;
 use language::diagnostic::{Diagnostic, EXIT_INPUT, Kind};
@@ -14,7 +15,7 @@ use terminal::output::eprint;
 
 /// Encrypt and decrypt files and values, with the options of `ansible-vault`.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-vault", version = VERSION, max_term_width = 100)]
+#[command(name = "ansible-vault", version = version(), max_term_width = 100)]
 struct VaultProgram {
     #[command(flatten)]
     vault: vault::Vault,
@@ -28,7 +29,7 @@ struct VaultProgram {
 /// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE`
 /// installs both the roles and the collections in the file.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-galaxy", version = VERSION, max_term_width = 100)]
+#[command(name = "ansible-galaxy", version = version(), max_term_width = 100)]
 struct GalaxyProgram {
     #[command(flatten)]
     galaxy: galaxy::Galaxy,
@@ -46,7 +47,16 @@ pub(crate) fn main() -> Option<ExitCode> {
     if arguments.next().is_some_and(|word| word == "agent") {
         return None;
     }
-    Some(match name.file_name()?.to_str()? {
+    let name = name.file_name()?.to_str()?;
+    // The version depends on the configuration, which is otherwise read after the options.
+    if name.starts_with("ansible")
+        && std::env::args_os().any(|word| word == "--version" || word == "-V")
+        && let Err(error) = Config::read().core_version()
+    {
+        eprint(&format!("[ERROR]: {}\n", format_error(&error)));
+        return Some(ExitCode::from(EXIT_INPUT));
+    }
+    Some(match name {
         "ansible-playbook" => playbook::main(),
         "ansible" => parse_and_run(|options: adhoc::AdHoc| options.run()),
         "ansible-config" => parse_and_run(|program: settings::ConfigProgram| program.run()),

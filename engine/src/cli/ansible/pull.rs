@@ -17,7 +17,7 @@ use terminal::output::{eprint, print};
 /// Playbook paths are relative to the checkout. If no playbook is given, the command runs
 /// `HOSTNAME.yml` (trying the fully qualified name, then the short name) or else `local.yml`.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-pull", version = super::VERSION, max_term_width = 100)]
+#[command(name = "ansible-pull", version = super::version(), max_term_width = 100)]
 pub(crate) struct PullProgram {
     #[command(flatten)]
     hosts: InventoryOptions,

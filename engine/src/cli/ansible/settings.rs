@@ -17,7 +17,7 @@ const SETTINGS: &str = include_str!("settings.tsv");
 
 /// Inspect Ansible configuration settings, with the options of `ansible-config`.
 #[derive(Debug, Parser)]
-#[command(name = "ansible-config", version = super::VERSION, max_term_width = 100)]
+#[command(name = "ansible-config", version = super::version(), max_term_width = 100)]
 pub(crate) struct ConfigProgram {
     #[command(subcommand)]
     command: Command,

@@ -8,16 +8,18 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The environment variables that the evaluation receives. The others may contain secrets.
-const SETTING_VARIABLES: [&str; 12] = [
+const SETTING_VARIABLES: [&str; 14] = [
     "ANSIBLE_ALLOW_BROKEN_CONDITIONALS",
     "ANSIBLE_BECOME",
     "ANSIBLE_BECOME_USER",
     "ANSIBLE_GATHERING",
     "ANSIBLE_HASH_BEHAVIOUR",
     "ANSIBLE_INJECT_FACT_VARS",
+    "ANSIBLE_JINJA2_NATIVE",
     "ANSIBLE_PRIVATE_ROLE_VARS",
     "ANSIBLE_RUN_TAGS",
     "ANSIBLE_SKIP_TAGS",
+    "ENGINE_ANSIBLE_CORE_VERSION",
     "ENGINE_LOG",
     "HOME",
     "TZ",

@@ -4,6 +4,7 @@ use crate::cli::setup::config::Config;
 use galaxy::Installer;
 use galaxy::python::{self, Wheel};
 use galaxy::requirements::Kind;
+use language::core_version;
 use language::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
 use std::path::PathBuf;
 use terminal::escape::escape_single_line;
@@ -30,19 +31,32 @@ pub(super) struct InstalledPackages {
 impl PythonPackages {
     /// Returns the wheels that the project should have. `is_needed` is true if it has modules or
     /// plugins that import Ansible's library.
-    fn required_wheels(&self, installer: &Installer<'_>, is_needed: bool) -> Vec<Wheel> {
-        if self.only_locked || !installer.upgrade && !self.locked.is_empty() {
+    fn required_wheels(&self, installer: &Installer<'_>, is_needed: bool) -> Result<Vec<Wheel>> {
+        if let Some(version) = core_version::configured()
+            && let Some(core) = self.locked.iter().find(|wheel| wheel.name == "ansible-core")
+            && !version.has_series_of(&core.version)
+        {
+            if !self.only_locked {
+                return Ok(Wheel::defaults());
+            }
+            let error = Diagnostic::input(format!(
+                "the lock file has ansible-core {}, but `ansible_core_version` selects {version}",
+                core.version
+            ));
+            return Err(Box::new(error.hint("to update it, run `engine install`")));
+        }
+        Ok(if self.only_locked || !installer.upgrade && !self.locked.is_empty() {
             self.locked.clone()
         } else if is_needed {
             Wheel::defaults()
         } else {
             Vec::new()
-        }
+        })
     }
 
     /// Returns one line for each package that `install` would install.
     pub(super) fn preview(&self, installer: &Installer<'_>, is_needed: bool) -> Result<String> {
-        let wheels = self.required_wheels(installer, is_needed);
+        let wheels = self.required_wheels(installer, is_needed)?;
         let is_current = wheels.is_empty()
             || package_index().is_none()
             || python::is_installed(&wheels, &collections_root(installer)?);
@@ -62,7 +76,7 @@ impl PythonPackages {
             warning,
         };
         let Some(index) = package_index() else { return Ok(unchanged(self.locked.clone(), None)) };
-        let wheels = self.required_wheels(installer, is_needed);
+        let wheels = self.required_wheels(installer, is_needed)?;
         if wheels.is_empty() {
             return Ok(unchanged(wheels, None));
         }

@@ -34,6 +34,29 @@ pub(in crate::cli) struct Check {
     format: Format,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
+    #[command(flatten)]
+    _login: IgnoredLoginOptions,
+}
+
+// A check connects to no host. These options are accepted so that a plan's command line can be used.
+#[derive(Debug, clap::Args)]
+struct IgnoredLoginOptions {
+    #[arg(short = 'u', long = "user", hide = true)]
+    _user: Option<String>,
+    #[arg(short = 'b', long = "become", hide = true)]
+    _becomes: bool,
+    #[arg(long = "become-user", hide = true)]
+    _become_user: Option<String>,
+    #[arg(long = "become-method", hide = true)]
+    _become_method: Option<String>,
+    #[arg(short = 'k', long = "ask-pass", hide = true)]
+    _asks_password: bool,
+    #[arg(short = 'K', long = "ask-become-pass", hide = true)]
+    _asks_become_password: bool,
+    #[arg(long = "private-key", alias = "key-file", hide = true)]
+    _private_key: Option<String>,
+    #[arg(short = 'c', long = "connection", hide = true)]
+    _connection: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
@@ -49,6 +72,7 @@ impl Check {
         language::unstable::offline::enable();
         require_named_sources(&self.hosts)?;
         let config = Config::read();
+        config.core_version()?;
         let mut sources = inventory_sources(&self.hosts, &config);
         // A missing inventory is only a warning if it comes from the configuration, because a check
         // does not need one.

@@ -2,6 +2,8 @@
 
 use super::config_file;
 use inventory::{GroupNames, ReadOptions, Unmatched};
+use language::core_version::{self, CoreVersion};
+use language::diagnostic::Result;
 use language::vault::Vault;
 use run::vars::{FactCache, Gathering};
 use std::collections::HashMap;
@@ -90,13 +92,24 @@ impl Config {
         let text = self.text(variable, section, key).unwrap_or_default();
         text.trim_matches(['[', ']'])
             .split(',')
-            .map(|item| item.trim().to_owned())
+            .map(|item| config_file::unquote(item.trim()).to_owned())
             .filter(|item| !item.is_empty())
             .collect()
     }
 
+    /// Returns the ansible-core version that the project expects, if it has set one. Commands that
+    /// depend on the version must call this, so that an invalid value is an error.
+    pub(crate) fn core_version(&self) -> Result<Option<CoreVersion>> {
+        let text = self.text("ENGINE_ANSIBLE_CORE_VERSION", "engine", "ansible_core_version");
+        text.filter(|text| !text.is_empty()).map(|text| CoreVersion::parse(&text)).transpose()
+    }
+
     /// Applies the settings that affect template rendering, for the whole process.
     fn configure_templates(&self) {
+        if let Ok(version) = self.core_version() {
+            let is_native = self.flag("ANSIBLE_JINJA2_NATIVE", "defaults", "jinja2_native");
+            core_version::configure(version, is_native == Some(true));
+        }
         language::template::configure(language::template::TemplateSettings {
             broken_conditions: self.flag(
                 "ANSIBLE_ALLOW_BROKEN_CONDITIONALS",

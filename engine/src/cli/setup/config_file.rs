@@ -110,15 +110,36 @@ fn parse(text: &str) -> HashMap<(String, String), String> {
         if let Some(name) = line.section() {
             section = name.trim().to_string();
         } else if let Some((key, value)) = line.entry(&['=', ':'], &[" ;"]) {
-            values.insert((section.clone(), key.to_string()), value.to_string());
+            values.insert((section.clone(), key.to_string()), unquote(value).to_string());
         }
     }
     values
 }
 
+/// Removes the quotes around a value. A list of quoted items is unchanged.
+pub(super) fn unquote(value: &str) -> &str {
+    let inside = |quote: char| {
+        value.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote))
+    };
+    inside('"').or_else(|| inside('\'')).unwrap_or(value)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn quotes_around_a_whole_value_are_removed() {
+        for (written, expected) in [
+            ("'by \"x\"'", "by \"x\""),
+            ("\"a\", \"b\"", "\"a\", \"b\""),
+            ("\"", "\""),
+            ("\"\"", ""),
+        ] {
+            let values = parse(&format!("[defaults]\nkey = {written}\n"));
+            assert_eq!(values[&("defaults".to_owned(), "key".to_owned())], expected);
+        }
+    }
 
     #[test]
     fn reads_sections() {

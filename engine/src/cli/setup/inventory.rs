@@ -64,6 +64,8 @@ pub(super) fn read_options(
     config: &Config,
     vault: &Arc<Vault>,
 ) -> Result<ReadOptions, Vec<Diagnostic>> {
+    // Inventories already contain templates.
+    config.core_version()?;
     let mut extra_values = protocol::value::Map::default();
     for option in extra {
         for (name, binding) in parse_extra_vars(option, vault)? {

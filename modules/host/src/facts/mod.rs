@@ -44,7 +44,7 @@ impl Subset {
     /// Returns the subsets that `gather_subset` selects.
     ///
     /// # Errors
-    /// Fails on the first unknown name.
+    /// Fails on the first unknown name that is not an exclusion.
     pub fn from_gather_subset(names: &[String]) -> Result<Vec<Subset>, String> {
         let (mut wanted, mut excluded, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
@@ -54,15 +54,11 @@ impl Subset {
                 // `!all` keeps `min`; only `!min` excludes it.
                 "all" if is_negated => &ALL_SUBSETS[1..],
                 "all" => &ALL_SUBSETS,
-                _ => {
-                    let subset = Subset::subset_of(name)
-                        .ok_or_else(|| format!("there are no facts called `{name}`"))?;
-                    // Excluding one fact does not exclude the rest of its subset.
-                    if is_negated && !SUBSET_NAMES.contains(&name) {
-                        continue;
-                    }
-                    &[subset]
-                }
+                // Excluding one fact does not exclude the rest of its subset, and excluding an
+                // unknown name has no effect.
+                _ if is_negated && !SUBSET_NAMES.contains(&name) => continue,
+                _ => &[Subset::subset_of(name)
+                    .ok_or_else(|| format!("there are no facts called `{name}`"))?],
             };
             if is_negated {
                 excluded.extend_from_slice(subsets);
@@ -327,6 +323,7 @@ mod tests {
         );
         assert_eq!(chosen(&["!min"]).unwrap(), []);
         assert_eq!(chosen(&["min"]).unwrap(), [Subset::Min]);
+        assert_eq!(chosen(&["!all", "!any", "network"]).unwrap(), [Subset::Min, Subset::Network]);
         assert!(chosen(&["netwrk"]).is_err());
     }
 

@@ -45,7 +45,7 @@ impl FactSelection {
             .filter_map(|name| name.strip_prefix('!'))
             .filter(|name| !names.iter().any(|other| other == name));
         let excluded: Vec<String> = excluded
-            .filter(|name| *name != "all" && !super::SUBSET_NAMES.contains(name))
+            .filter(|name| Subset::subset_of(name).is_some() && !super::SUBSET_NAMES.contains(name))
             .map(str::to_owned)
             .collect();
         let is_selected = |name: &str| match (name, &min_parts) {

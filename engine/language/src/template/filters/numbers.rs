@@ -1,6 +1,7 @@
 //! Filters on numbers and booleans.
 
 use super::containers::select::attribute;
+use crate::template::before_2_19;
 use crate::template::scope::speculation::is_speculative;
 use crate::template::values::call_arguments::{Call, DataFilter, to_float};
 use crate::template::values::convert::to_plain_data;
@@ -109,6 +110,7 @@ fn float_filter(value: &Value, call: &Call) -> Result<Value, Error> {
 fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
     Ok(match value {
         Value::Bool(b) => Value::Bool(*b),
+        Value::Null if before_2_19::bool_keeps_none() => Value::Null,
         Value::Str(word) => Value::Bool(match word.to_lowercase().as_str() {
             "true" | "yes" | "on" | "1" => true,
             "false" | "no" | "off" | "0" | "" => false,

@@ -1,12 +1,13 @@
 //! The global functions and names available in every template.
 
+use super::methods;
 use crate::template::filters::dates;
 use crate::template::lookups;
 use crate::template::scope::omit::OMIT;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::{dict, list, pairs};
 use crate::template::values::errors::{self, template_error};
-use minijinja::value::{Object, ObjectRepr, Rest, ValueOrKwargs};
+use minijinja::value::{Object, ObjectRepr, Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, State, Value as JinjaValue};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -20,12 +21,7 @@ pub(crate) fn register_globals(environment: &mut Environment<'static>) {
     environment.add_global("None", JinjaValue::from(()));
     environment.add_global("omit", OMIT);
     environment.add_function("range", range);
-    environment.add_function("dict", |args: Rest<ValueOrKwargs>| -> Result<JinjaValue, Error> {
-        let call = Call::function(args)?;
-        let mut entries = call.positional.first().map(pairs).transpose()?.unwrap_or_default();
-        entries.extend(call.named.into_iter().map(|(k, v)| (JinjaValue::from(k), v)));
-        Ok(dict(entries))
-    });
+    environment.add_global("dict", JinjaValue::from_object(DictType));
     environment.add_function("cycler", |items: Rest<JinjaValue>| match items.is_empty() {
         true => Err(template_error("cycler() needs items")),
         false => {
@@ -82,6 +78,41 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
         position = position.saturating_add(step);
     }
     Ok(list(items))
+}
+
+/// Python's `dict`, which is called to make a dictionary and has the methods of one.
+#[derive(Debug)]
+struct DictType;
+
+impl Object for DictType {
+    fn repr(self: &Arc<Self>) -> ObjectRepr {
+        ObjectRepr::Plain
+    }
+    fn call(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
+        let call = Call::method(args)?;
+        let mut entries = call.positional.first().map(pairs).transpose()?.unwrap_or_default();
+        entries.extend(call.named.into_iter().map(|(k, v)| (JinjaValue::from(k), v)));
+        Ok(dict(entries))
+    }
+    fn call_method(
+        self: &Arc<Self>,
+        state: &mut State<'_, '_>,
+        method: &str,
+        args: &[JinjaValue],
+    ) -> Result<JinjaValue, Error> {
+        match args {
+            _ if method == "fromkeys" => methods::call(state, &dict([]), method, args),
+            // `dict.items(d)` is `d.items()`.
+            [mapping, rest @ ..] if mapping.kind() == ValueKind::Map => {
+                mapping.call_method(state, method, rest)
+            }
+            _ => Err(Error::from(ErrorKind::UnknownMethod)),
+        }
+    }
 }
 
 /// Jinja's `cycler`: returns its items in rotation.

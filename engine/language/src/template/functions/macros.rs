@@ -61,7 +61,7 @@ impl Object for Macro {
             positional.push(Kwargs::from_iter(named).into());
         }
         printed::begin_capture();
-        self.inner.call(state, &positional).map(printed::end_capture)
+        self.inner.call(state, &positional).and_then(printed::end_capture)
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.inner)

@@ -1,6 +1,7 @@
 //! Templates from the generator in `tests/expressions`, with the answers that ansible-core gave.
 
 use super::{MapScope, template_node};
+use crate::core_version::{self, CoreVersion};
 use crate::template::{Binding, Scope, Templates};
 use protocol::byte_text;
 use protocol::value::Value;
@@ -53,6 +54,10 @@ fn canonical_renderer() -> impl Fn(&str) -> String {
 fn render_new_templates(directory: &Path) {
     let templates: Vec<String> =
         serde_json::from_slice(&std::fs::read(directory.join("templates.json")).unwrap()).unwrap();
+    if let Ok(version) = std::env::var("ENGINE_ANSIBLE_CORE_VERSION") {
+        let is_native = std::env::var_os("ANSIBLE_JINJA2_NATIVE").is_some();
+        core_version::configure(Some(CoreVersion::parse(&version).unwrap()), is_native);
+    }
     let render = canonical_renderer();
     let answers: Vec<String> = templates
         .iter()
@@ -99,7 +104,14 @@ fn values_behave_as_in_python() {
         ),
         ("{{ [][::-1] }}", "[]"),
         ("{{ settings.get(settings) }}", "None"),
+        ("{{ ['a' if true, 'b' if false] | select }}", "['a']"),
+        ("{{ [{'a': 1 if false}, {'a': 2}] | selectattr('a') | length }}", "1"),
+        ("{{ ['a', 'b' if false] | select('string') }}", "['a']"),
+        ("{{ ['a', 'b' if false] | select('defined') }}", "['a']"),
+        ("{{ ('a' if false) is none }}", "False"),
+        ("{{ dict.fromkeys('ab', 0) }}", "{'a': 0, 'b': 0}"),
         // Deliberate differences from ansible-core 2.21.
+        ("{{ dict.get(dict([['a', 1]], b=2), 'b') }}", "2"),
         ("{{ ports.count(80) }}", "2"),
         ("{% filter indent(2) %}{% endfilter %}x", "'x'"),
     ] {

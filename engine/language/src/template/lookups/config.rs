@@ -30,9 +30,8 @@ fn default_setting(name: &str) -> Option<Value> {
         | "DEFAULT_PRIVATE_ROLE_VARS"
         | "DIFF_ALWAYS"
         | "RETRY_FILES_ENABLED" => false.into(),
-        "DEFAULT_JINJA2_NATIVE" | "DISPLAY_SKIPPED_HOSTS" | "ERROR_ON_MISSING_HANDLER" => {
-            true.into()
-        }
+        "DEFAULT_JINJA2_NATIVE" => (!crate::core_version::is_before_2_19()).into(),
+        "DISPLAY_SKIPPED_HOSTS" | "ERROR_ON_MISSING_HANDLER" => true.into(),
         "HOST_KEY_CHECKING" | "INJECT_FACTS_AS_VARS" => true.into(),
         "DEFAULT_VERBOSITY" | "TASK_TIMEOUT" => 0.into(),
         "DEFAULT_EXECUTABLE" => "/bin/sh".into(),

@@ -3,6 +3,7 @@
 use super::{Lookup, LookupRequest};
 use crate::files::planned::{self, PathLookup};
 use crate::source::{Source, SourceLocation};
+use crate::template::before_2_19::{self, Conversion, verbatim};
 use crate::template::filters::text::paths::{self, glob};
 use crate::template::filters::text::patterns::{compile_pattern, glob_to_regex};
 use crate::template::rendering::evaluate::evaluate_with;
@@ -144,6 +145,8 @@ fn template(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
         Some(Value::Map(m)) => m.iter().map(|(k, v)| (k.to_string(), v.clone())).collect(),
         _ => indexmap::IndexMap::new(),
     };
+    let converts_data = request.flag("convert_data", true)?;
+    let is_native = request.flag("jinja2_native", false)?;
     let mut out = Vec::new();
     for name in request.term_strings() {
         let (path, text) = read_text(request, &name, "templates")?;
@@ -175,13 +178,14 @@ fn template(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
             &syntax.normalize_newlines(body),
             &location,
             Some(lines),
+            Conversion::for_lookup(&text, converts_data, is_native),
             &frame,
         )
         .map_err(|d| from_diagnostic(*d))?;
-        out.push(if request.flag("convert_data", true)? {
-            to_data(&rendered)?
+        out.push(if before_2_19::lookup_returns_text(converts_data, is_native) {
+            to_data(&verbatim::mark(text_of(&rendered)?.into()))?
         } else {
-            Value::from(text_of(&rendered)?)
+            to_data(&rendered)?
         });
     }
     Ok(out)

@@ -2,8 +2,10 @@
 
 use super::evaluate::{compute_as_data, evaluate, evaluate_expression};
 use super::{partial_condition, variables};
+use crate::core_version::{OLDER_VERSION_HINT, is_before_2_19};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::source::SourceLocation;
+use crate::template::before_2_19;
 use crate::template::scope::cache::RenderResult;
 use crate::template::scope::settings::allows_broken_conditions;
 use crate::template::syntax::free_variables::TemplateReferences;
@@ -23,6 +25,11 @@ pub(crate) fn evaluate_condition(node: &Node, frame: &Arc<Frame>) -> Result<Cond
         Data::Null => Ok(Condition::True),
         Data::Unsafe(inner) if inner.as_str().is_some() => {
             Err(Box::new(untrusted_error(inner.as_str().unwrap_or_default(), node)))
+        }
+        Data::Int(_) | Data::Float(_) | Data::List(_) | Data::Map(_)
+            if allows_broken_conditions() =>
+        {
+            Ok(from_bool(node_values::unrendered_value(node).truthy()))
         }
         _ => Err(Box::new(not_a_string_error(node))),
     }
@@ -44,16 +51,24 @@ pub(crate) fn not_a_string_error(node: &Node) -> Diagnostic {
 }
 
 /// Converts a boolean to a `Condition`.
-fn from_bool(truth: bool) -> Condition {
+pub(crate) fn from_bool(truth: bool) -> Condition {
     if truth { Condition::True } else { Condition::False }
 }
 
 /// Returns the variables that a condition reads.
 pub(crate) fn variables_read(text: &str, location: &SourceLocation) -> Result<TemplateReferences> {
-    expression_to_template(text).map_or_else(
-        || Ok(TemplateReferences::default()),
-        |template| variables::variables_read(&template, location),
-    )
+    let Some(template) = expression_to_template(text) else {
+        return Ok(TemplateReferences::default());
+    };
+    match variables::variables_read(&template, location) {
+        Err(_) if is_rendered_first(text) => variables::variables_read(text, location),
+        names => names,
+    }
+}
+
+/// Returns true if a condition is a template whose output is the expression.
+pub(crate) fn is_rendered_first(text: &str) -> bool {
+    is_before_2_19() && is_template(text)
 }
 
 /// Converts a bare expression to a `{{ … }}` template; `None` if it is empty. Text with `{% … %}`
@@ -72,6 +87,9 @@ pub(crate) fn expression_to_template(text: &str) -> Option<String> {
 /// Evaluates a string condition. If parts are unknown until apply, the known parts may still
 /// determine the result.
 fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
+    if is_rendered_first(text) {
+        return before_2_19::conditions::evaluate_with_templates(text, node, frame);
+    }
     if text.contains("{%") {
         return evaluate_blocks(text, node, frame);
     }
@@ -82,13 +100,22 @@ fn evaluate_string(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condit
             Err(Box::new(empty_error(node)))
         };
     };
-    let value = compute_as_data(node.place(), frame, || {
-        evaluate_expression(&template, node.place(), frame)
-    })
-    .map_err(|e| Box::new(as_condition_error(*e)))?;
-    let value = Template::new(&template, node.place()).label_if_unknown(value, frame);
+    evaluate_template(&template, text, node, frame)
+}
+
+/// Evaluates the condition `text`, given as the `template` of one expression.
+pub(crate) fn evaluate_template(
+    template: &str,
+    text: &str,
+    node: &Node,
+    frame: &Arc<Frame>,
+) -> Result<Condition> {
+    let value =
+        compute_as_data(node.place(), frame, || evaluate_expression(template, node.place(), frame))
+            .map_err(|e| Box::new(with_embedded_template_hint(as_condition_error(*e), text)))?;
+    let value = Template::new(template, node.place()).label_if_unknown(value, frame);
     if let Some(label) = value.first_unknown() {
-        let truth = sole_expression(&template).and_then(|inner| {
+        let truth = sole_expression(template).and_then(|inner| {
             partial_condition::evaluate_three_valued(inner, &mut |part| {
                 evaluate_part(part, node, frame)
             })
@@ -158,17 +185,27 @@ pub fn reads_variables(text: &str, location: &SourceLocation) -> bool {
 fn empty_error(node: &Node) -> Diagnostic {
     let error = Diagnostic::new(Kind::Template, "a condition is empty")
         .with_ansible_message("Empty conditional expressions are not allowed.");
-    error.at(node.place()).hint("remove it, or write an expression")
+    error.at(node.place()).hint("remove it, or write an expression").hint(OLDER_VERSION_HINT)
 }
 
 /// Returns the error for a condition whose text was computed rather than written by the user.
-fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
+pub(crate) fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
     match text.trim().is_empty() {
         true => empty_error(node),
         false => Diagnostic::new(Kind::Template, "a string produced by a template is not evaluated as a condition")
             .with_ansible_message("Encountered untrusted template or expression.")
             .hint("write the condition without `{{ }}`, or add `| bool` to convert the string to a boolean")
             .at(node.place()),
+    }
+}
+
+/// Adds a hint to the error of a condition whose templates may be meant to build its expression.
+pub(crate) fn with_embedded_template_hint(error: Diagnostic, text: &str) -> Diagnostic {
+    let has_embedded_template = text.contains("{{") && sole_expression(text).is_none();
+    if has_embedded_template && error.kind == Kind::Template && !is_before_2_19() {
+        error.hint(OLDER_VERSION_HINT)
+    } else {
+        error
     }
 }
 
@@ -209,7 +246,7 @@ fn not_boolean_error(value: &Value) -> Diagnostic {
         format!("a condition must be true or false, this one is of type {kind}"),
     )
     .with_ansible_message(ansible_message);
-    match value {
+    let error = match value {
         Value::Str(_) => error.hint("add `| bool` to convert the string to a boolean"),
         Value::List(_) | Value::Map(_) => {
             error.hint("add `| length > 0` to test whether it is non-empty")
@@ -219,7 +256,8 @@ fn not_boolean_error(value: &Value) -> Diagnostic {
         }
         Value::Null => error.hint("add `is not none`, or `| default(false)`"),
         _ => error,
-    }
+    };
+    if is_before_2_19() { error } else { error.hint(OLDER_VERSION_HINT) }
 }
 
 /// Rewrites templates inside a condition as parts of its expression: `"{{ x }}" == "y"` becomes

@@ -4,6 +4,7 @@
 use super::{allocator, defined, files, printed};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::source::SourceLocation;
+use crate::template::before_2_19::{self, Conversion};
 use crate::template::scope::omit::{self, OMIT, without_omitted};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::{is_template, template_name};
@@ -39,6 +40,7 @@ pub(crate) fn evaluate(
         &template_name::for_playbook(strip_trailing_newline(&syntax.normalize_newlines(body))),
         location,
         None,
+        Conversion::for_string(),
         frame,
     )?;
     Ok(restore_trailing_newlines(value, body, "\n"))
@@ -50,7 +52,7 @@ pub(crate) fn evaluate_expression(
     location: &SourceLocation,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
-    evaluate_with(&Syntax::default(), text, location, None, frame)
+    evaluate_with(&Syntax::default(), text, location, None, Conversion::Nothing, frame)
 }
 
 /// Renders text with a custom syntax. For a file, `line_offset` is the number of lines that precede
@@ -60,6 +62,7 @@ pub(crate) fn evaluate_with(
     text: &str,
     location: &SourceLocation,
     line_offset: Option<usize>,
+    conversion: Conversion,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
     let value = render_by_name(
@@ -67,6 +70,7 @@ pub(crate) fn evaluate_with(
         &template_name::for_text(strip_trailing_newline(text)),
         location,
         line_offset,
+        conversion,
         frame,
     )?;
     Ok(restore_trailing_newlines(value, text, &syntax.newline))
@@ -103,13 +107,15 @@ pub(super) fn render_by_name(
     name: &str,
     location: &SourceLocation,
     line_offset: Option<usize>,
+    conversion: Conversion,
     frame: &Arc<Frame>,
 ) -> Result<JinjaValue> {
     let names = JinjaValue::from_object(ScopeDict(frame.clone()));
     let render = || {
-        printed::render_to_value(|| {
+        let output = printed::render_to_value(conversion, || {
             defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names))
-        })
+        })?;
+        conversion.apply_to_template(output, name, frame)
     };
     let directory = line_offset.and_then(|_| location.source.path().parent());
     let result = files::with_template_dir(directory, || {
@@ -147,19 +153,37 @@ pub(crate) fn compute_as_data(
 
 /// Renders every template in a node.
 pub(crate) fn render_node(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
+    render_entries(node, Omitted::Dropped, frame)
+}
+
+/// Renders the value of `loop` or `with_*`.
+pub(crate) fn render_loop_node(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
+    let omitted = if before_2_19::loops_keep_omit() { Omitted::Kept } else { Omitted::Dropped };
+    render_entries(node, omitted, frame)
+}
+
+/// What happens to the entries of lists and dictionaries that are `omit`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Omitted {
+    Dropped,
+    Kept,
+}
+
+fn render_entries(node: &Node, omitted: Omitted, frame: &Arc<Frame>) -> Result<Value> {
+    let is_dropped = |value: &Value| omitted == Omitted::Dropped && is_omitted(value);
     match node.data() {
         Data::Str(text) if is_template(text) => {
             let value =
-                compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))
-                    .map(without_omitted)?;
+                compute_as_data(node.place(), frame, || evaluate(text, node.place(), frame))?;
+            let value = if omitted == Omitted::Dropped { without_omitted(value) } else { value };
             let value = Template::new(text, node.place()).label_if_unknown(value, frame);
             Ok(with_secrecy(value, node, frame))
         }
         Data::List(items) => {
             let mut out = Vec::with_capacity(items.len());
             for item in items {
-                let value = render_node(item, frame)?;
-                if !is_omitted(&value) {
+                let value = render_entries(item, omitted, frame)?;
+                if !is_dropped(&value) {
                     out.push(value);
                 }
             }
@@ -169,8 +193,8 @@ pub(crate) fn render_node(node: &Node, frame: &Arc<Frame>) -> Result<Value> {
             let mut out =
                 protocol::value::Map::with_capacity_and_hasher(pairs.len(), Default::default());
             for (key, item) in pairs {
-                let value = render_node(item, frame)?;
-                if !is_omitted(&value) {
+                let value = render_entries(item, omitted, frame)?;
+                if !is_dropped(&value) {
                     out.insert(render_node(key, frame)?, value);
                 }
             }

@@ -3,6 +3,7 @@
 use super::evaluate::{compute_as_data, evaluate_with, strip_trailing_newline};
 use crate::diagnostic::Result;
 use crate::source::{Source, SourceLocation};
+use crate::template::before_2_19::Conversion;
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::template_name;
 use crate::template::values::convert::output_text;
@@ -70,7 +71,8 @@ pub(crate) fn find_included(
         if source.is_secret() {
             taint::mark_secret();
         }
-        let (_, body, _) = Syntax::from_header(source.text()).ok()?;
+        // Only the outermost template has a header. In this file, a `#jinja2:` line is text.
+        let body = source.text();
         Some((
             path,
             byte_text::escape_private_use(
@@ -110,7 +112,8 @@ pub(crate) fn render_file(
     let (syntax, body, lines) = split_header(text, options)
         .map_err(|e| Box::new(to_diagnostic(&e, location, None, frame)))?;
     let rendered = compute_as_data(location, frame, || {
-        let value = evaluate_with(&syntax, &body, location, Some(lines), frame)?;
+        let value =
+            evaluate_with(&syntax, &body, location, Some(lines), Conversion::for_file(), frame)?;
         match value.kind() {
             ValueKind::None => Ok(JinjaValue::from("")),
             _ => output_text(&value)

@@ -4,6 +4,7 @@
 use super::evaluate::{render_by_name, restore_trailing_newlines, strip_trailing_newline};
 use super::files::split_header;
 use crate::source::SourceLocation;
+use crate::template::before_2_19::{self, Conversion};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, CHECK_PLACEHOLDERS, END_ASSIGNMENT, END_CONDITION,
@@ -177,14 +178,21 @@ fn render_partially(
     let name = template_name::for_partial_render(name);
     let (result, dependencies) = taint::run_isolated(|| {
         without_unfinished_expressions(|| {
-            render_by_name(syntax, &name, location, line_offset, frame)
+            render_by_name(syntax, &name, location, line_offset, Conversion::for_file(), frame)
         })
     });
     if dependencies.secret || !dependencies.unknown.is_empty() {
         return None;
     }
-    let output = output_text(&restore_trailing_newlines(result.ok()?, body, &syntax.newline));
-    Some(markers_to_gaps(&output.ok()?))
+    let output =
+        output_text(&restore_trailing_newlines(result.ok()?, body, &syntax.newline)).ok()?;
+    let fill_gaps =
+        |sample: &str| output.replace(UNKNOWN_MARKER, sample).replace(SECRET_MARKER, sample);
+    // A list or dictionary would be written in another form than this text.
+    if line_offset.is_none() && before_2_19::may_convert_when_known(fill_gaps) {
+        return None;
+    }
+    Some(markers_to_gaps(&output))
 }
 
 fn markers_to_gaps(output: &str) -> Text {

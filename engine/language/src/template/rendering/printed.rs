@@ -1,6 +1,7 @@
 //! Tracks the values that a template's expressions print. Output that consists of one value keeps
 //! that value's type.
 
+use crate::template::before_2_19::{self, Conversion};
 use crate::template::values::call_arguments::is_undefined;
 use crate::template::values::convert::output_text;
 use crate::template::values::limits;
@@ -19,13 +20,9 @@ struct PrintedValues {
 impl PrintedValues {
     /// Returns the value of the output: `None` if nothing was printed, the value if only one was,
     /// and otherwise the text.
-    fn into_value(self, output: JinjaValue) -> JinjaValue {
+    fn into_value(self, output: JinjaValue) -> Option<JinjaValue> {
         let is_whole_output = output.as_str().is_some_and(|text| text.len() == self.last_bytes);
-        if self.count <= 1 && is_whole_output {
-            self.last.unwrap_or_else(|| JinjaValue::from(()))
-        } else {
-            output
-        }
+        if self.count <= 1 && is_whole_output { self.last } else { Some(output) }
     }
 }
 
@@ -38,23 +35,25 @@ struct OutputState {
     /// The outer outputs suspended by running macros and blocks, innermost last.
     suspended: Vec<PrintedValues>,
     total_bytes: usize,
+    /// The conversion for the output of macros and blocks.
+    conversion: Conversion,
 }
 
 thread_local! {
     static PRINTED: RefCell<OutputState> = RefCell::default();
 }
 
-/// Renders a template. Returns the value of its only expression, or else its text.
+/// Renders a template. Returns the value of its only expression, or else its text; `None` if it
+/// prints nothing. `conversion` applies to the output of its macros and blocks.
 pub(super) fn render_to_value(
+    conversion: Conversion,
     render: impl FnOnce() -> Result<String, Error>,
-) -> Result<JinjaValue, Error> {
-    let outer = PRINTED.take();
+) -> Result<Option<JinjaValue>, Error> {
+    let outer = PRINTED.replace(OutputState { conversion, ..OutputState::default() });
     let output = render();
     let printed = PRINTED.replace(outer);
     let output = output?;
-    Ok(printed
-        .single_expression
-        .unwrap_or_else(|| printed.current.into_value(JinjaValue::from(output))))
+    Ok(printed.single_expression.or_else(|| printed.current.into_value(JinjaValue::from(output))))
 }
 
 /// Starts the output of a macro or block.
@@ -63,12 +62,11 @@ pub(crate) fn begin_capture() {
 }
 
 /// Ends the output of a macro or block, and returns its value.
-pub(crate) fn end_capture(output: JinjaValue) -> JinjaValue {
-    PRINTED
-        .with_borrow_mut(|p| {
-            std::mem::replace(&mut p.current, p.suspended.pop().unwrap_or_default())
-        })
-        .into_value(output)
+pub(crate) fn end_capture(output: JinjaValue) -> Result<JinjaValue, Error> {
+    let (printed, conversion) = PRINTED.with_borrow_mut(|p| {
+        (std::mem::replace(&mut p.current, p.suspended.pop().unwrap_or_default()), p.conversion)
+    });
+    conversion.apply(printed.into_value(output))
 }
 
 /// Records the value of a single-expression template, so that it keeps its type, and returns an
@@ -94,7 +92,7 @@ pub(crate) fn print(
             .unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
     }
     // `None` is ignored, so a single other printed value still keeps its type.
-    if value.is_none() {
+    if value.is_none() && !before_2_19::prints_none() {
         return Ok(());
     }
     let text = output_text(value)?;

@@ -28,7 +28,7 @@ pub fn configure(settings: TemplateSettings) {
 
 /// Returns true if conditions may evaluate to non-boolean values.
 pub(crate) fn allows_broken_conditions() -> bool {
-    read(&SETTINGS).broken_conditions
+    crate::core_version::is_before_2_19() || read(&SETTINGS).broken_conditions
 }
 
 /// Returns the value of `ansible_managed` for a template. `name` is the name given in the task, and

@@ -13,7 +13,7 @@ pub(crate) use names::*;
 use super::walk::{Visit, walk_expr, walk_stmt};
 use super::{isolated_imports, repair, tags};
 use crate::plugins::Kind;
-use crate::template::syntax;
+use crate::template::{before_2_19, syntax};
 use minijinja::machinery::ast::{self, CallArg, Expr, Stmt};
 use minijinja::machinery::{Token, parse};
 use minijinja::syntax::SyntaxConfig;
@@ -395,6 +395,9 @@ impl Rewriter<'_> {
         self.shorten_plugin_name(Kind::Test, t.name, at);
         if unqualified_name(t.name) == "vault_encrypted" {
             self.keep_encrypted(&t.expr);
+        }
+        if before_2_19::is_false_for_undefined(t.name) {
+            self.wrap_chain(&t.expr);
         }
         if matches!(t.name, "defined" | "undefined") {
             let (from, to) = (start(&t.expr), end(&t.expr));

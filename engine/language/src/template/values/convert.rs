@@ -6,6 +6,7 @@ use super::errors::template_error;
 use super::lazy_value::LazyValue;
 use super::undefined::ChainableUndefined;
 use super::{frame, group, integers, limits, taint, unicode};
+use crate::template::before_2_19::{self, verbatim};
 use crate::template::datetime;
 use crate::template::scope::omit::is_omitted;
 use minijinja::value::ValueKind;
@@ -28,7 +29,7 @@ pub(crate) fn to_jinja(value: Value) -> JinjaValue {
         Value::Int(i) => JinjaValue::from(i),
         Value::Float(f) => JinjaValue::from(f),
         Value::Str(_) if let Some(temporal) = datetime::from_data(&value) => temporal,
-        Value::Str(s) => JinjaValue::from(s),
+        Value::Str(s) => verbatim::string_from_data(s),
         Value::Unknown(label) => taint::unknown_value(&label),
         v @ (Value::List(_) | Value::Map(_) | Value::Secret(_)) => {
             LazyValue::Data(v).resolve(None).value()
@@ -76,7 +77,7 @@ pub(crate) fn to_data(value: &JinjaValue) -> Result<Value, Error> {
         ValueKind::Number => number_to_data(value)?,
         ValueKind::Plain if integers::is_integer(value) => number_to_data(value)?,
         ValueKind::Plain if let Some(temporal) = datetime::as_temporal(value) => temporal.to_data(),
-        ValueKind::String => Value::str(value.as_str().unwrap_or_default()),
+        ValueKind::String => verbatim::string_to_data(value),
         ValueKind::Bytes => {
             Value::str(byte_text::decode_lossless(value.as_bytes().unwrap_or_default()))
         }
@@ -213,7 +214,7 @@ pub(crate) fn into_plain_data(value: Value) -> Result<Value, Error> {
     Ok(value)
 }
 
-/// Formats a value as an output expression prints it. Tuples are printed as lists.
+/// Formats a value as an output expression prints it.
 pub(crate) fn output_text(value: &JinjaValue) -> Result<String, Error> {
     match value.kind() {
         _ if is_omitted(value) => Ok(String::new()),
@@ -221,7 +222,7 @@ pub(crate) fn output_text(value: &JinjaValue) -> Result<String, Error> {
         ValueKind::Bytes => Ok(byte_text::decode_lossless(value.as_bytes().unwrap_or_default())),
         _ => {
             let mut out = String::new();
-            write_repr(value, false, &mut out)?;
+            write_repr(value, before_2_19::prints_tuples(), &mut out)?;
             Ok(out)
         }
     }

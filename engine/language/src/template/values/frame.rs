@@ -258,7 +258,7 @@ impl Frame {
     }
 
     /// Returns a variable's binding, without rendering it.
-    pub(super) fn binding(&self, name: &str) -> Option<Binding> {
+    pub(crate) fn binding(&self, name: &str) -> Option<Binding> {
         cache::lookup(&self.scope, self.is_host(), name)
     }
 

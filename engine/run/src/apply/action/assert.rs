@@ -2,7 +2,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::defaults::module_defaults;
-use crate::apply::module::arguments::not_a_dictionary;
+use crate::apply::module::arguments::{before_2_19, not_a_dictionary};
 use crate::apply::outcome::QUIET_KEY;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
@@ -61,6 +61,7 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
                 )));
             }
             Condition::False => {
+                before_2_19::warn_about_version_check(ctx, std::slice::from_ref(condition));
                 let message = render_message(&["fail_msg", "msg"])?
                     .unwrap_or_else(|| "Assertion failed".into());
                 let mut returns = base_returns;

@@ -1,6 +1,7 @@
 //! `fail` and `debug`.
 
 use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::before_2_19;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -15,7 +16,8 @@ fn unrendered_argument<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
 }
 
 /// `fail`: fails with a message.
-pub(crate) fn fail(args: &Map) -> Result<ActionResult> {
+pub(crate) fn fail(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
+    before_2_19::warn_about_version_check(ctx, &ctx.inherited.when);
     let message =
         args.get("msg").cloned().unwrap_or_else(|| "Failed as requested from task".into());
     let redacted_message = message.redacted().to_string();

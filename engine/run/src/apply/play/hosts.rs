@@ -23,17 +23,10 @@ pub(crate) fn render_host_pattern(
     })
 }
 
-/// Returns the inventory hosts that match the pattern and `--limit`. `node` locates errors and
-/// warnings.
+/// Returns the inventory hosts that match the pattern and `--limit`. `node` locates errors.
 pub(crate) fn select_hosts(run: &Run, pattern: &str, node: &Node) -> Result<Vec<String>> {
     let inventory = read(&run.fleet.inventory);
     let mut hosts = inventory.select(pattern).map_err(|e| e.at(node.place()))?;
-    if inventory.reading.unmatched == Unmatched::Warned && !hosts.is_empty() {
-        inventory
-            .unmatched_pattern_warnings(pattern)
-            .into_iter()
-            .for_each(|warning| run.warn(warning.at(node.place())));
-    }
     if let Some(limit) = &run.options.limit {
         let allowed = inventory.select(limit)?;
         hosts.retain(|h| allowed.contains(h));
@@ -41,9 +34,23 @@ pub(crate) fn select_hosts(run: &Run, pattern: &str, node: &Node) -> Result<Vec<
     Ok(hosts)
 }
 
-/// Fails on a pattern that matches nothing, if so configured. Call this only when the play starts,
-/// because an earlier play may create its groups.
+/// Warns about the parts of a pattern that match nothing. A play without any host has its own
+/// warning.
+pub(crate) fn warn_about_unmatched_parts(run: &Run, pattern: &str, node: &Node) {
+    let inventory = read(&run.fleet.inventory);
+    let warnings = inventory.unmatched_pattern_warnings(pattern);
+    if inventory.reading.unmatched == Unmatched::Warned
+        && !warnings.is_empty()
+        && inventory.select(pattern).is_ok_and(|hosts| !hosts.is_empty())
+    {
+        warnings.into_iter().for_each(|warning| run.warn(warning.at(node.place())));
+    }
+}
+
+/// Warns or fails, as configured, if part of a pattern matches nothing. Call this only when the
+/// play starts, because an earlier play may create its groups.
 pub(crate) fn check_pattern_matches(run: &Run, pattern: &str, node: &Node) -> Result<()> {
+    warn_about_unmatched_parts(run, pattern, node);
     let inventory = read(&run.fleet.inventory);
     match inventory
         .unmatched_pattern_warnings(pattern)

@@ -54,7 +54,7 @@ impl TaskContext<'_> {
     pub(crate) fn loop_items(&self, task_loop: &Loop) -> Result<LoopItems> {
         let template_scope = self.scope.template_scope();
         let value = match &task_loop.lookup {
-            None => self.run.templates.render_value(&task_loop.items, &template_scope),
+            None => self.run.templates.render_loop_items(&task_loop.items, &template_scope),
             Some(name) => self.run.templates.lookup(
                 name,
                 &task_loop.items,
@@ -65,6 +65,7 @@ impl TaskContext<'_> {
         let value = value.map_err(|error| {
             Box::new(before_2_19::add_migration_hints(self, &self.scope, &task_loop.items, *error))
         })?;
+        before_2_19::warn_about_text_item(self, task_loop, &value);
         let value = before_2_19::convert_string_to_collection(
             self,
             "loop",

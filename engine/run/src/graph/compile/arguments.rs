@@ -41,18 +41,14 @@ struct ValidationTarget<'a> {
 
 impl PlayExpander<'_> {
     /// Adds the step that checks the arguments of a role, if its `argument_specs` have the entry
-    /// point `tasks_from`.
+    /// point `entry`. As in Ansible, `tasks_from: install.yml` does not select the entry `install`.
     pub(super) fn add_role_validation(
         &mut self,
         instance: &Arc<RoleInstance>,
-        tasks_from: &str,
+        entry: &str,
         context: &Context,
         location: &SourceLocation,
     ) {
-        let entry = [".yml", ".yaml", ".json"]
-            .iter()
-            .find_map(|extension| tasks_from.strip_suffix(extension))
-            .unwrap_or(tasks_from);
         let role = &instance.role;
         let Some(spec) = role.argument_specs.as_ref().and_then(|specs| specs.get(entry)) else {
             return;

@@ -1,5 +1,6 @@
 //! The `json_query` filter: JMESPath (jmespath.org/specification.html).
 
+mod functions;
 mod parser;
 mod variables;
 
@@ -113,7 +114,7 @@ impl Query {
                 Value::from(map)
             }
             Query::List(_) | Query::Dict(_) | Query::Reference(_) => Value::Null,
-            Query::Call(name, args) => call_function(name, args, value)?,
+            Query::Call(name, args) => functions::call(name, args, value)?,
         })
     }
 }
@@ -140,170 +141,44 @@ fn slice(value: &Value, start: Option<i64>, stop: Option<i64>, step: i64) -> Val
     let mut out = Vec::new();
     while (step > 0 && i < end) || (step < 0 && i > end) {
         out.extend(usize::try_from(i).ok().and_then(|i| list.get(i).cloned()));
-        i += step;
+        i = i.saturating_add(step);
     }
     Value::list(out)
 }
 
+/// Compares two values. Only two numbers or two strings have an order; other pairs give null.
 fn compare(operator: &str, a: &Value, b: &Value) -> Value {
-    let numbers = number_as_f64(a).zip(number_as_f64(b));
+    let have_order = match (number_as_f64(a), number_as_f64(b)) {
+        (None, None) => a.as_str().is_some() && b.as_str().is_some(),
+        (a, b) => a.is_some() && b.is_some(),
+    };
     Value::Bool(match operator {
-        "==" => a == b && a.type_name() == b.type_name() || numbers.is_some_and(|(x, y)| x == y),
-        "!=" => a != b,
-        _ => match (numbers, operator) {
-            (Some((x, y)), "<") => x < y,
-            (Some((x, y)), "<=") => x <= y,
-            (Some((x, y)), ">") => x > y,
-            (Some((x, y)), _) => x >= y,
-            (None, _) => return Value::Null,
-        },
+        "==" => is_equal(a, b),
+        "!=" => !is_equal(a, b),
+        _ if !have_order => return Value::Null,
+        "<" => compare_values(a, b).is_lt(),
+        "<=" => compare_values(a, b).is_le(),
+        ">" => compare_values(a, b).is_gt(),
+        _ => compare_values(a, b).is_ge(),
     })
+}
+
+/// Returns true if two values are equal. Unlike in Python, a boolean never equals a number.
+fn is_equal(a: &Value, b: &Value) -> bool {
+    match (a, b) {
+        (Value::Int(_), Value::Float(_)) | (Value::Float(_), Value::Int(_)) => {
+            number_as_f64(a) == number_as_f64(b)
+        }
+        _ => a == b && a.type_name() == b.type_name(),
+    }
 }
 
 /// Converts an integer or float to `f64`. Returns `None` for anything else, including numeric
 /// strings and booleans.
 fn number_as_f64(value: &Value) -> Option<f64> {
-    matches!(value, Value::Int(_) | Value::Float(_)).then(|| to_float(value)).flatten()
-}
-
-/// Evaluates the JMESPath function `name`, with its arguments evaluated on `value`.
-fn call_function(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
-    let arg = |i: usize| {
-        args.get(i)
-            .ok_or_else(|| template_error(format!("json_query: {name}() is missing an argument")))?
-            .evaluate(value)
-    };
-    let items = |v: Value| {
-        v.as_list().map(<[Value]>::to_vec).ok_or_else(|| {
-            template_error(format!("json_query: {name}() needs a list, not {}", v.type_name()))
-        })
-    };
-    let evaluate_key = |i: usize, item: &Value| match args.get(i) {
-        Some(Query::Reference(q)) => q.evaluate(item),
-        _ => Err(template_error(format!("json_query: {name}() needs an expression with &"))),
-    };
-    let keyed = |items: Vec<Value>| {
-        items.into_iter().map(|v| Ok((evaluate_key(1, &v)?, v))).collect::<Result<Vec<_>, Error>>()
-    };
-    Ok(match name {
-        "length" => match arg(0)? {
-            Value::Str(s) => Value::from(s.chars().count()),
-            Value::List(l) => Value::from(l.len()),
-            Value::Map(m) => Value::from(m.len()),
-            v => {
-                return Err(template_error(format!(
-                    "json_query: a value of type {} has no length",
-                    v.type_name()
-                )));
-            }
-        },
-        "contains" => match (arg(0)?, arg(1)?) {
-            (Value::Str(s), part) => Value::Bool(part.as_str().is_some_and(|p| s.contains(p))),
-            (Value::List(l), item) => Value::Bool(l.contains(&item)),
-            (v, _) => {
-                return Err(template_error(format!(
-                    "json_query: a value of type {} cannot be searched with contains()",
-                    v.type_name()
-                )));
-            }
-        },
-        "starts_with" => Value::Bool(arg(0)?.to_string().starts_with(arg(1)?.to_string().as_str())),
-        "ends_with" => Value::Bool(arg(0)?.to_string().ends_with(arg(1)?.to_string().as_str())),
-        "keys" => Value::list(
-            arg(0)?.as_map().into_iter().flat_map(|m| m.keys().cloned()).collect::<Vec<_>>(),
-        ),
-        "values" => Value::list(
-            arg(0)?.as_map().into_iter().flat_map(|m| m.values().cloned()).collect::<Vec<_>>(),
-        ),
-        "join" => {
-            let separator = arg(0)?.to_string();
-            Value::from(
-                items(arg(1)?)?
-                    .iter()
-                    .map(ToString::to_string)
-                    .collect::<Vec<_>>()
-                    .join(&separator),
-            )
-        }
-        "sort" => {
-            let mut all = items(arg(0)?)?;
-            all.sort_by(compare_values);
-            Value::list(all)
-        }
-        "sort_by" => {
-            let mut all = keyed(items(arg(0)?)?)?;
-            all.sort_by(|a, b| compare_values(&a.0, &b.0));
-            Value::list(all.into_iter().map(|(_, v)| v))
-        }
-        "max" => items(arg(0)?)?.into_iter().max_by(compare_values).unwrap_or_default(),
-        "min" => items(arg(0)?)?.into_iter().min_by(compare_values).unwrap_or_default(),
-        "max_by" => keyed(items(arg(0)?)?)?
-            .into_iter()
-            .max_by(|a, b| compare_values(&a.0, &b.0))
-            .map(|(_, v)| v)
-            .unwrap_or_default(),
-        "min_by" => keyed(items(arg(0)?)?)?
-            .into_iter()
-            .min_by(|a, b| compare_values(&a.0, &b.0))
-            .map(|(_, v)| v)
-            .unwrap_or_default(),
-        "map" => match args.first() {
-            Some(Query::Reference(q)) => Value::list(
-                items(arg(1)?)?.iter().map(|v| q.evaluate(v)).collect::<Result<Vec<_>, _>>()?,
-            ),
-            _ => return Err(template_error("json_query: map() needs an expression with &")),
-        },
-        "reverse" => match arg(0)? {
-            Value::Str(s) => Value::from(s.chars().rev().collect::<String>()),
-            v => Value::list(items(v)?.into_iter().rev()),
-        },
-        "sum" => Value::Float(items(arg(0)?)?.iter().filter_map(to_float).sum()),
-        "avg" => {
-            let all = items(arg(0)?)?;
-            Value::Float(all.iter().filter_map(to_float).sum::<f64>() / all.len() as f64)
-        }
-        "abs" => to_float(&arg(0)?).map_or(Value::Null, |f| Value::Float(f.abs())),
-        "to_string" => match arg(0)? {
-            s @ Value::Str(_) => s,
-            v => Value::from(v.to_json().to_string()),
-        },
-        "to_number" => match arg(0)? {
-            Value::Str(s) => s
-                .parse()
-                .map(Value::Int)
-                .or_else(|_| s.parse().map(Value::Float))
-                .unwrap_or_default(),
-            v @ (Value::Int(_) | Value::Float(_)) => v,
-            _ => Value::Null,
-        },
-        "to_array" => match arg(0)? {
-            l @ Value::List(_) => l,
-            v => Value::list([v]),
-        },
-        "type" => Value::str(match arg(0)?.type_name() {
-            "list" => "array",
-            "dictionary" => "object",
-            "integer" => "number",
-            other => other,
-        }),
-        "not_null" => {
-            for query in args {
-                let found = query.evaluate(value)?;
-                if !matches!(found, Value::Null) {
-                    return Ok(found);
-                }
-            }
-            Value::Null
-        }
-        "merge" => {
-            let mut map = Map::default();
-            for query in args {
-                map.extend(query.evaluate(value)?.as_map().cloned().unwrap_or_default());
-            }
-            Value::from(map)
-        }
-        other => return Err(template_error(format!("json_query has no function `{other}`"))),
-    })
+    let is_number =
+        matches!(value, Value::Int(_) | Value::Float(_)) || value.as_big_integer().is_some();
+    is_number.then(|| to_float(value)).flatten()
 }
 
 #[cfg(test)]
@@ -329,6 +204,14 @@ mod tests {
             ("m.*.v", "[1, 2]"),
             ("n[]", "[1, 2, 3]"),
             ("a[*].t[]", "['q']"),
+            ("[@.m.*][0][?v==`2`].v", "[2]"),
+            ("[{x: a[0].b}, [n[1]]]", "[{'x': 1}, [[3]]]"),
+            ("m | [*.v]", "[[1, 2]]"),
+            ("a[?c > 'x'].b", "[2]"),
+            ("sum(a[].b)", "3"),
+            ("[ceil(`1.2`), floor(`1.8`), abs(`-1`), avg(`[]`)]", "[2, 1, 1, None]"),
+            ("max_by(a, &length(c)).b", "1"),
+            (r#"['it\'s', `"\`"`, m."\u006b".v]"#, "[\"it's\", '`', 1]"),
             ("length(a)", "2"),
             ("sort_by(a, &c)[-1].b", "2"),
             ("keys(m)", "['k', 'l']"),
@@ -344,6 +227,10 @@ mod tests {
                 Ok(wanted.to_owned()),
                 "{query}"
             );
+        }
+        for query in ["[a b]", "[a,]", "a.", "a.1", "a[::0]", "keys(a)", "sort(a)", "length(a, a)"]
+        {
+            assert!(parse(query).and_then(|q| q.evaluate(&data)).is_err(), "{query}");
         }
     }
 }

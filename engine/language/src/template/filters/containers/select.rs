@@ -3,8 +3,9 @@
 
 use super::lists;
 use crate::plugins::Kind;
+use crate::template::before_2_19;
 use crate::template::rendering::plugins;
-use crate::template::values::call_arguments::{Call, ValueFilter, is_undefined};
+use crate::template::values::call_arguments::{Call, ValueFilter, is_missing_else, is_undefined};
 use crate::template::values::comparison;
 use crate::template::values::containers::{Dict, list, pairs};
 use crate::template::values::convert::to_plain_data;
@@ -231,8 +232,14 @@ fn select_items(
                 Some(name)
             }
         };
-        // An undefined value is neither true nor false.
-        if is_undefined(&subject) && !matches!(name, Some("defined" | "undefined")) {
+        let accepts_undefined = |test: &str| {
+            matches!(test, "defined" | "undefined") || before_2_19::is_false_for_undefined(test)
+        };
+        // An undefined value is neither true nor false, except for an `if` without `else`.
+        if is_undefined(&subject)
+            && !is_missing_else(&subject)
+            && !name.is_some_and(accepts_undefined)
+        {
             return Err(match path {
                 Some(path) => undefined_attribute_error(path),
                 None => Error::new(minijinja::ErrorKind::UndefinedError, "an item is undefined"),
@@ -240,6 +247,9 @@ fn select_items(
         }
         let passes = match name {
             None => subject.is_true(),
+            Some(test @ ("defined" | "undefined")) if is_missing_else(&subject) => {
+                test == "undefined"
+            }
             Some(name) if plugins::is_user_plugin(Kind::Test, name, native) => {
                 plugins::call(Kind::Test, name, &call.with_input(subject, skip + 1))?.is_true()
             }

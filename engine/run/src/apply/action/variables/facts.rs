@@ -9,6 +9,7 @@ use crate::apply::outcome::action_result::{ActionResult, FactOwner, result_from_
 use crate::apply::run::batch::instance::load_vars_files;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
+use language::template::fact_value;
 use language::yaml::{Data, Node};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
@@ -34,6 +35,7 @@ pub(crate) fn set_fact(
         Ok(args) => args,
         Err(failed) => return Ok(*failed),
     };
+    let args: Map = args.into_iter().map(|(name, value)| (name, fact_value(value))).collect();
     let mut assignments = Vec::new();
     for (name, value) in &args {
         let name = name.to_string();

@@ -1,14 +1,16 @@
 //! Compatibility with playbooks written for ansible-core 2.18 and earlier. If a value could only
 //! fail under the new semantics, the old semantics apply with a warning. Otherwise the error
-//! explains what changed.
+//! explains what changed. A project that selects such a version needs neither.
 
 use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
-use inventory::python_literal;
+use language::core_version::{self, OLDER_VERSION_HINT, is_before_2_19};
 use language::diagnostic::Diagnostic;
+use language::python_literal;
 use language::source::SourceLocation;
 use language::template::{Binding, Scope};
 use language::yaml::Node;
+use playbook::Loop;
 use playbook::composed_templates::{
     DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_NOT_CONVERTED,
     STRING_NOT_CONVERTED_HINT, is_composed, lone_variable, variables_with_diff_read,
@@ -27,6 +29,9 @@ pub(super) fn convert_arguments(
     module: &str,
     args: &mut Map,
 ) {
+    if is_before_2_19() {
+        return;
+    }
     for (name, node) in &ctx.task.action.args {
         let converted = match args.get(name.as_str()) {
             Some(value)
@@ -37,7 +42,7 @@ pub(super) fn convert_arguments(
                 let warning = Diagnostic::input(format!(
                     "`{name}` is treated as an empty string: {EMPTY_IS_NULL}"
                 ));
-                ctx.run.compiler.loader.warn(warning.at(node.place()).hint(EMPTY_IS_NULL_HINT));
+                warn(ctx, warning.at(node.place()).hint(EMPTY_IS_NULL_HINT));
                 Some(Value::str(""))
             }
             // A module would split this at the commas, leaving brackets and quotes in the items.
@@ -62,13 +67,49 @@ pub(crate) fn convert_string_to_collection(
     value: &Value,
     location: &SourceLocation,
 ) -> Option<Value> {
-    let converted = parse_collection_literal(value, location)?;
+    let converted = parse_collection_literal(value, location).filter(|_| !is_before_2_19())?;
     let warning = Diagnostic::input(format!(
         "the string in `{name}` is treated as a {}: {STRING_NOT_CONVERTED}",
         converted.reveal().type_name()
     ));
-    ctx.run.compiler.loader.warn(warning.at(location).hint(STRING_NOT_CONVERTED_HINT));
+    warn(ctx, warning.at(location).hint(STRING_NOT_CONVERTED_HINT));
     Some(converted)
+}
+
+/// Warns if the only item of `with_items` is a string that older versions converted to a list.
+pub(crate) fn warn_about_text_item(ctx: &TaskContext<'_>, task_loop: &Loop, items: &Value) {
+    if let Some([item]) = items.as_list()
+        && item.as_str().is_some_and(is_quoted_list)
+        && !is_before_2_19()
+        && resolves_to_composed_template(&task_loop.items, &ctx.scope)
+    {
+        let warning = Diagnostic::input(format!(
+            "the loop has one item, which is a string: {STRING_NOT_CONVERTED}"
+        ));
+        warn(ctx, warning.at(task_loop.items.place()).hint(STRING_NOT_CONVERTED_HINT));
+    }
+}
+
+/// Warns if a task fails because of conditions on `ansible_version`, and no version is selected.
+pub(crate) fn warn_about_version_check(ctx: &TaskContext<'_>, conditions: &[Node]) {
+    let reads_version = |condition: &&Node| {
+        let text = condition.as_str().unwrap_or_default();
+        let names = ctx.run.templates.variables_read(text, condition.place(), true);
+        names.is_ok_and(|names| names.read.iter().any(|(name, ..)| name == "ansible_version"))
+    };
+    if core_version::configured().is_none()
+        && let Some(condition) = conditions.iter().find(reads_version)
+    {
+        let warning =
+            Diagnostic::input(format!("`ansible_version` is {}", core_version::current()));
+        ctx.run.compiler.loader.warn(warning.at(condition.place()).hint(
+            "to select another version, set `ansible_core_version` in the `[engine]` section of `ansible.cfg`",
+        ));
+    }
+}
+
+fn warn(ctx: &TaskContext<'_>, warning: Diagnostic) {
+    ctx.run.compiler.loader.warn(warning.hint(OLDER_VERSION_HINT));
 }
 
 /// Annotates an error from rendering `node` with the 2.19 changes that affect its variables.
@@ -83,9 +124,9 @@ pub(crate) fn add_migration_hints(
     if variables_with_diff_read(text).any(lacks_diff) {
         error = error.note(DIFF_ON_REQUEST).hint(DIFF_ON_REQUEST_HINT);
     }
-    let Ok(names) = ctx.run.templates.variables_read(text, node.place(), false) else {
-        return error;
-    };
+    let names = ctx.run.templates.variables_read(text, node.place(), false);
+    let Some(names) = names.ok().filter(|_| !is_before_2_19()) else { return error };
+    let note_count = error.notes.len();
     for name in
         names.read.into_iter().map(|(name, ..)| name).collect::<std::collections::BTreeSet<_>>()
     {
@@ -107,7 +148,7 @@ pub(crate) fn add_migration_hints(
             _ => error,
         };
     }
-    error
+    if error.notes.len() > note_count { error.hint(OLDER_VERSION_HINT) } else { error }
 }
 
 /// Parses a string as a Python list or dictionary literal. Templates in it are not evaluated, and a

@@ -25,38 +25,55 @@ impl fmt::Display for Token {
     }
 }
 
-const PUNCTUATION: [&str; 25] = [
+const PUNCTUATION: [&str; 24] = [
     "[?", "[]", "==", "!=", "<=", ">=", "&&", "||", "[", "]", "{", "}", "(", ")", ".", ",", ":",
-    "*", "|", "@", "&", "!", "<", ">", "-",
+    "*", "|", "@", "&", "!", "<", ">",
 ];
+
+/// Splits a text that starts with a quote into what is between the quotes, and the rest. A quote
+/// after a backslash does not end it.
+fn split_quoted(text: &str, quote: char) -> Result<(&str, &str), Error> {
+    let mut chars = text.char_indices().skip(1);
+    while let Some((index, c)) = chars.next() {
+        if c == quote {
+            return Ok((&text[1..index], &text[index + 1..]));
+        }
+        if c == '\\' {
+            chars.next();
+        }
+    }
+    Err(template_error(format!("json_query: {quote} is never closed")))
+}
+
+/// Decodes the escapes in a JSON string that is given without its quotes.
+fn decode_string(inner: &str) -> Result<String, Error> {
+    serde_json::from_str(&format!("\"{inner}\""))
+        .map_err(|_| template_error(format!("json_query: \"{inner}\" is not a valid string")))
+}
 
 fn tokenize(text: &str) -> Result<Vec<Token>, Error> {
     let mut out = Vec::new();
     let mut rest = text.trim_start();
     while let Some(c) = rest.chars().next() {
-        let quoted = |quote: char| {
-            rest[1..]
-                .find(quote)
-                .map(|end| (&rest[1..=end], &rest[end + 2..]))
-                .ok_or_else(|| template_error(format!("json_query: {quote} is never closed")))
-        };
         let tail = match c {
             '\'' => {
-                let (inner, tail) = quoted('\'')?;
-                out.push(Token::Literal(Value::str(inner)));
+                let (inner, tail) = split_quoted(rest, c)?;
+                out.push(Token::Literal(inner.replace("\\'", "'").into()));
                 tail
             }
             '"' => {
-                let (inner, tail) = quoted('"')?;
-                out.push(Token::Name(inner.to_owned()));
+                let (inner, tail) = split_quoted(rest, c)?;
+                out.push(Token::Name(decode_string(inner)?));
                 tail
             }
             '`' => {
-                let (inner, tail) = quoted('`')?;
-                out.push(Token::Literal(
-                    serde_json::from_str(inner)
-                        .map_or_else(|_| Value::str(inner.trim()), |j| Value::from_json(&j)),
-                ));
+                let (inner, tail) = split_quoted(rest, c)?;
+                let inner = inner.replace("\\`", "`");
+                out.push(Token::Literal(match serde_json::from_str(&inner) {
+                    Ok(json) => Value::from_json(&json),
+                    // The older syntax allows a string without its quotes.
+                    Err(_) => decode_string(inner.trim_start())?.into(),
+                }));
                 tail
             }
             c if c.is_ascii_digit()
@@ -155,20 +172,32 @@ impl Parser {
         Ok(left)
     }
     fn parse_unary(&mut self) -> Result<Query, Error> {
-        if self.consume("!") {
-            return Ok(Query::Not(Box::new(self.parse_unary()?)));
-        }
         if self.consume("&") {
-            return Ok(Query::Reference(Box::new(self.parse_or()?)));
+            return Ok(Query::Reference(Box::new(self.parse_pipe()?)));
         }
-        let first = self.parse_primary()?;
+        let first = self.parse_negation()?;
         self.parse_postfix(first, false)
     }
 
+    /// Parses a primary expression with any `!` before it. As in Python's implementation, `!` binds
+    /// more tightly than `.`, but less tightly than an index.
+    fn parse_negation(&mut self) -> Result<Query, Error> {
+        if !self.consume("!") {
+            return self.parse_primary();
+        }
+        let mut operand = self.parse_negation()?;
+        while self.consume("[") {
+            operand = self.parse_bracket(operand)?;
+        }
+        Ok(Query::Not(Box::new(operand)))
+    }
+
     fn parse_primary(&mut self) -> Result<Query, Error> {
-        if matches!(self.tokens.get(self.cursor), Some(Token::Symbol("[" | "[?" | "[]")))
-            && !matches!(self.tokens.get(self.cursor + 1), Some(Token::Name(_) | Token::Literal(_)))
-            || matches!(self.tokens.get(self.cursor), Some(Token::Symbol("[?" | "[]")))
+        // These brackets apply to the current value. Any other `[` starts a list of expressions.
+        if let [Token::Symbol("[?" | "[]"), ..]
+        | [Token::Symbol("["), Token::Number(_) | Token::Symbol(":"), ..]
+        | [Token::Symbol("["), Token::Symbol("*"), Token::Symbol("]"), ..] =
+            &self.tokens[self.cursor..]
         {
             return Ok(Query::Current);
         }
@@ -180,11 +209,9 @@ impl Parser {
         self.cursor += 1;
         match token {
             Token::Name(name) if self.consume("(") => {
-                let mut args = Vec::new();
-                while !self.consume(")") {
-                    args.push(self.parse_or()?);
-                    self.consume(",");
-                }
+                let has_args = !self.consume(")");
+                let args =
+                    if has_args { self.parse_items(")", Parser::parse_pipe)? } else { Vec::new() };
                 Ok(Query::Call(name, args))
             }
             Token::Name(name) => Ok(Query::Field(name)),
@@ -200,32 +227,36 @@ impl Parser {
                 Ok(inner)
             }
             Token::Symbol("[") => self.parse_list(),
-            Token::Symbol("{") => self.parse_dict(),
+            Token::Symbol("{") => self.parse_items("}", Parser::parse_pair).map(Query::Dict),
             other => Err(template_error(format!("json_query: unexpected `{other}`"))),
         }
     }
 
-    fn parse_list(&mut self) -> Result<Query, Error> {
-        let mut items = Vec::new();
-        while !self.consume("]") {
-            items.push(self.parse_pipe()?);
-            self.consume(",");
+    /// Parses one or more comma-separated items, and the `close` that follows them.
+    fn parse_items<T>(
+        &mut self,
+        close: &str,
+        parse_item: fn(&mut Parser) -> Result<T, Error>,
+    ) -> Result<Vec<T>, Error> {
+        let mut items = vec![parse_item(self)?];
+        while self.consume(",") {
+            items.push(parse_item(self)?);
         }
-        Ok(Query::List(items))
+        self.expect(close)?;
+        Ok(items)
     }
 
-    fn parse_dict(&mut self) -> Result<Query, Error> {
-        let mut pairs = Vec::new();
-        while !self.consume("}") {
-            let Some(Token::Name(name)) = self.tokens.get(self.cursor).cloned() else {
-                return Err(template_error("json_query expected a name in {…}"));
-            };
-            self.cursor += 1;
-            self.expect(":")?;
-            pairs.push((name, self.parse_pipe()?));
-            self.consume(",");
-        }
-        Ok(Query::Dict(pairs))
+    fn parse_list(&mut self) -> Result<Query, Error> {
+        self.parse_items("]", Parser::parse_pipe).map(Query::List)
+    }
+
+    fn parse_pair(&mut self) -> Result<(String, Query), Error> {
+        let Some(Token::Name(name)) = self.tokens.get(self.cursor).cloned() else {
+            return Err(template_error("json_query expected a name in {…}"));
+        };
+        self.cursor += 1;
+        self.expect(":")?;
+        Ok((name, self.parse_pipe()?))
     }
 
     /// Parses `*`, the projection over the values of the object `source`, and what follows it.
@@ -250,8 +281,15 @@ impl Parser {
                     left = self.object_projection(left)?;
                     continue;
                 }
-                let next =
-                    if self.consume("[") { self.parse_list()? } else { self.parse_primary()? };
+                let next = if self.consume("[") {
+                    self.parse_list()?
+                } else if let Some(Token::Name(_) | Token::Symbol("{")) =
+                    self.tokens.get(self.cursor)
+                {
+                    self.parse_primary()?
+                } else {
+                    return Err(template_error("json_query expected a name after `.`"));
+                };
                 left = Query::Pipe(Box::new(left), Box::new(next));
             } else if self.consume("[?") {
                 let test = self.parse_pipe()?;
@@ -283,9 +321,12 @@ impl Parser {
         let stop = self.number();
         let step = if self.consume(":") { self.number() } else { None };
         self.expect("]")?;
+        if step == Some(0) {
+            return Err(template_error("json_query: the step of a slice cannot be 0"));
+        }
         self.projection_tail(Query::Pipe(
             Box::new(left),
-            Box::new(Query::Slice(first, stop, step.filter(|s| *s != 0).unwrap_or(1))),
+            Box::new(Query::Slice(first, stop, step.unwrap_or(1))),
         ))
     }
 }

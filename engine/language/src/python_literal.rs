@@ -1,33 +1,47 @@
-//! Parses values in INI inventories as Python literals
-//! (<https://docs.python.org/3/reference/lexical_analysis.html#literals>), falling back to strings.
+//! Parses Python literals (<https://docs.python.org/3/reference/lexical_analysis.html#literals>):
+//! the values in INI inventories, and the output of templates before ansible-core 2.19.
 
-use language::source::SourceLocation;
-use language::yaml::{Data, Node};
+use crate::source::SourceLocation;
+use crate::yaml::{Data, Node};
+use indexmap::IndexMap;
 
 /// The maximum nesting depth of lists and dictionaries.
 const DEPTH_LIMIT: usize = 100;
 
+/// Whether JSON's `true`, `false` and `null` are literals too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum JsonNames {
+    Accepted,
+    Rejected,
+}
+
 /// Parses the text after `=` as a Python literal, or keeps it as a string if it is not one.
 pub fn parse_or_string(text: &str, location: &SourceLocation) -> Node {
-    let mut reader = Reader { rest: text.trim_start_matches([' ', '\t']), location, depth: 0 };
-    let literal = reader.parse_top_level().filter(|_| {
-        reader.skip_space();
-        reader.rest.is_empty()
-    });
-    literal.unwrap_or_else(|| Node::new(location.clone(), Data::Str(text.into())))
+    parse(text, JsonNames::Rejected, location)
+        .unwrap_or_else(|| Node::new(location.clone(), Data::Str(text.into())))
+}
+
+/// Parses a text that is one Python literal. Tuples and sets become lists.
+pub(crate) fn parse(text: &str, json_names: JsonNames, location: &SourceLocation) -> Option<Node> {
+    let mut reader = Reader { rest: text, json_names, location, depth: 0 };
+    let literal = reader.parse_top_level()?;
+    reader.skip_space();
+    reader.rest.is_empty().then_some(literal)
 }
 
 struct Reader<'a> {
     rest: &'a str,
+    json_names: JsonNames,
     location: &'a SourceLocation,
     depth: usize,
 }
 
 impl Reader<'_> {
+    /// Skips whitespace and comments.
     fn skip_space(&mut self) {
         self.rest = self.rest.trim_start();
-        if self.rest.starts_with('#') {
-            self.rest = "";
+        while self.rest.starts_with('#') {
+            self.rest = self.rest.split_once('\n').map_or("", |(_, rest)| rest.trim_start());
         }
     }
 
@@ -114,15 +128,14 @@ impl Reader<'_> {
 
     /// Parses a dictionary or a set.
     fn parse_dict_or_set(&mut self) -> Option<Node> {
-        let mut pairs: Vec<(Node, Node)> = Vec::new();
+        let mut pairs = IndexMap::new();
         let mut items = Vec::new();
         self.consume('{');
         while !self.consume('}') {
             let key = self.parse_expression()?;
             if self.consume(':') {
                 let value = self.parse_expression()?;
-                pairs.retain(|(k, _)| k.raw_value() != key.raw_value());
-                pairs.push((key, value));
+                pairs.insert(key.raw_value(), (key, value));
             } else {
                 items.push(key);
             }
@@ -136,13 +149,13 @@ impl Reader<'_> {
         match (pairs.is_empty(), items.is_empty()) {
             (false, false) => None,
             (true, false) => Some(self.node(Data::List(items))),
-            _ => Some(self.node(Data::Map(pairs))),
+            _ => Some(self.node(Data::Map(pairs.into_values().collect()))),
         }
     }
 
     /// Returns the prefix length if a string literal starts here: `'`, `r'`, `u'`, `b'` or `rb'`.
     fn string_prefix_len(&self) -> Option<usize> {
-        let prefix_length = self.rest.find(['\'', '"'])?;
+        let prefix_length = self.rest.bytes().take(3).position(|b| matches!(b, b'\'' | b'"'))?;
         let is_valid = ["", "r", "u", "b", "rb", "br"]
             .contains(&self.rest.get(..prefix_length)?.to_ascii_lowercase().as_str());
         is_valid.then_some(prefix_length)
@@ -172,6 +185,7 @@ impl Reader<'_> {
                     self.rest = chars.as_str();
                     return Some(text);
                 }
+                '\n' => return None,
                 '\\' if raw => text.extend([c, chars.next()?]),
                 '\\' => decode_escape(&mut chars, &mut text)?,
                 c => text.push(c),
@@ -224,6 +238,10 @@ impl Reader<'_> {
             "True" => Data::Bool(true),
             "False" => Data::Bool(false),
             "None" => Data::Null,
+            "true" | "false" if self.json_names == JsonNames::Accepted => {
+                Data::Bool(word == "true")
+            }
+            "null" if self.json_names == JsonNames::Accepted => Data::Null,
             "set" if rest.starts_with("()") => {
                 self.rest = &rest[2..];
                 return Some(self.node(Data::List(Vec::new())));
@@ -246,7 +264,20 @@ fn decode_escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<(
         'n' => text.push('\n'),
         't' => text.push('\t'),
         'r' => text.push('\r'),
-        '0' => text.push('\0'),
+        'a' => text.push('\x07'),
+        'b' => text.push('\x08'),
+        'f' => text.push('\x0c'),
+        'v' => text.push('\x0b'),
+        '\n' => {}
+        first @ '0'..='7' => {
+            let mut number = first.to_digit(8)?;
+            for _ in 0..2 {
+                let Some(digit) = chars.clone().next().and_then(|c| c.to_digit(8)) else { break };
+                number = number * 8 + digit;
+                chars.next();
+            }
+            text.push(char::from_u32(number)?);
+        }
         'x' => text.push(code(chars, 2)?),
         'u' => text.push(code(chars, 4)?),
         'U' => text.push(code(chars, 8)?),
@@ -335,6 +366,9 @@ mod tests {
             (r"r'\n'", r"'\\n'"),
             (r#""\x41\u00e9""#, "'Aé'"),
             (r#""\xé""#, "'\"\\\\xé\"'"),
+            (r"'\101\60x'", "'A0x'"),
+            ("[1, # one\n 2] # two", "[1, 2]"),
+            ("{'a': 1, 'b': 2, 'a': 3}", "{'a': 3, 'b': 2}"),
             ("(1)", "1"),
             ("{'a': 1, 'b': {'c': None}}", "{'a': 1, 'b': {'c': None}}"),
             ("{1, 2}", "[1, 2]"),
