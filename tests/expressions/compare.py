@@ -11,6 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import ansible.release
 import generate
 import reference
 from grammar import FAMILIES
@@ -34,7 +35,7 @@ def engine_answers(templates: list[str], test_binary: str | None) -> list[str]:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "templates.json").write_text(json.dumps(templates))
         command = [test_binary] if test_binary else CARGO_TEST
-        environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory, "ENGINE_ANSIBLE_CORE_VERSION": reference.VERSION}
+        environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory, "ENGINE_ANSIBLE_CORE_VERSION": ansible.release.__version__}
         subprocess.run([*command, "--list"], cwd=HERE, check=True, stdout=subprocess.DEVNULL)
         # The test is built now, so that the timeout only catches a template that hangs.
         timeout = STARTUP_SECONDS + len(templates) * SECONDS_PER_TEMPLATE

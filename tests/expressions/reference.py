@@ -12,7 +12,6 @@ from typing import Any
 
 from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.loader import init_plugin_loader
-from ansible.release import __version__ as VERSION
 from ansible.template import Templar
 
 try:
