@@ -32,7 +32,7 @@ fn any_spelling_names_an_account_and_only_local_groups_change() {
   block:
     - group: {{name: Domain Users}}
     - user: {{name: Bob, group: Domain Users, groups: [DEVS, Domain Users, audio], append: true}}
-    - user: {{name: bob@corp, groups: video, append: true}}
+    - user: {{name: bob@corp, groups: video, append: true, expires: -1}}
     - authorized_key: {{user: cat@corp, key: {OTHER_KEY}}}"
     ));
     let memberships = "grep -i bob /etc/group | cut -d: -f1,4";
@@ -44,6 +44,8 @@ fn any_spelling_names_an_account_and_only_local_groups_change() {
     for task in [
         "user: {name: cat, groups: devs, append: true}",
         "user: {name: cat, shell: /bin/sh}",
+        "user: {name: cat, password_expire_max: 90}",
+        "user: {name: cat, password_lock: true}",
         "user: {name: Cat, state: absent, remove: true}",
         "group: {name: Devs, state: absent}",
     ] {

@@ -10,8 +10,10 @@ pub(super) struct UserDefaults {
     pub(super) home_base: String,
     pub(super) shell: String,
     pub(super) skeleton: String,
-    /// The primary group, or `None` if each user gets a group with the same name.
-    pub(super) shared_group: Option<String>,
+    /// True if each user gets a new group with the same name.
+    pub(super) has_own_group: bool,
+    /// The primary group of users who have no group of their own.
+    pub(super) shared_group: String,
 }
 
 impl Accounts<'_> {
@@ -34,8 +36,8 @@ impl Accounts<'_> {
             home_base: setting("HOME").unwrap_or_else(|| "/home".into()),
             shell: setting("SHELL").unwrap_or_default(),
             skeleton: setting("SKEL").unwrap_or_else(|| "/etc/skel".into()),
-            shared_group: (!has_own_group)
-                .then(|| setting("GROUP").unwrap_or_else(|| "100".into())),
+            has_own_group,
+            shared_group: setting("GROUP").unwrap_or_else(|| "100".into()),
         })
     }
 

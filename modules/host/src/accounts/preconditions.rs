@@ -56,15 +56,22 @@ impl Accounts<'_> {
         )))
     }
 
-    /// Predicts that removing a user also removes the group with the same name, unless that group
-    /// has other members. See `USERGROUPS_ENAB` in login.defs(5).
-    pub(super) fn predict_own_group_removed(&mut self, name: &str) -> Result<(), ModuleError> {
+    /// Predicts that removing a user also removes its primary group, if that group has the same
+    /// name and no other members. See `USERGROUPS_ENAB` in login.defs(5).
+    pub(super) fn predict_own_group_removed(
+        &mut self,
+        name: &str,
+        primary_group: &str,
+    ) -> Result<(), ModuleError> {
         let settings = self.read_text("/etc/login.defs")?;
         let enabled =
             settings.lines().any(|line| line.split_whitespace().eq(["USERGROUPS_ENAB", "yes"]));
         let Some(group) = self.group_named(name, true)?.filter(|_| enabled) else {
             return Ok(());
         };
+        if self.group(primary_group)?.as_ref() != Some(&group) {
+            return Ok(());
+        }
         let members = self
             .host
             .local_accounts::<GroupEntry>()?

@@ -26,7 +26,8 @@ arguments! {
         uid_max: Option<i64>,
         /// If true, allow a UID that another user already has.
         non_unique: bool = false,
-        /// The primary group, as a name or GID.
+        /// The primary group, as a name or GID. By default, a new user gets a new group with the
+        /// same name or, if that group already exists, the host's default group (usually `users`).
         group: Option<String>,
         /// The groups that list the user as a member, which may include the primary group. An empty
         /// list removes the user from all of them.

@@ -1,5 +1,7 @@
 //! Tests for `users.rs`.
 
+use super::differences::format_date;
+use super::prediction::to_overlay_state;
 use super::*;
 
 #[test]

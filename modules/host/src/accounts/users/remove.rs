@@ -1,0 +1,74 @@
+//! Removes a user with the system's account tools.
+
+use crate::Command;
+use crate::accounts::{Accounts, USER, did_not_converge, has_program};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::Value;
+use std::path::PathBuf;
+
+impl Accounts<'_> {
+    /// Removes the user if it exists.
+    pub fn remove_user(
+        &mut self,
+        name: &str,
+        remove_home: bool,
+        force: bool,
+        local: bool,
+    ) -> Result<(), ModuleError> {
+        self.host.declare_resource(USER, name, true);
+        let Some(user) = self.user_named(name, local)? else { return Ok(()) };
+        self.require_local_user("remove", name)?;
+        let primary_group = self.primary_group_of(&user);
+        let home = PathBuf::from(&user.entry.home);
+        // Unless forced, `userdel` keeps a home directory that belongs to another user.
+        let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
+        let keeps_home =
+            !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;
+        if remove_home && keeps_home {
+            self.host
+                .warn(format!("{} was not removed: it does not belong to {name}", home.display()));
+        } else if remove_home {
+            self.host.files().require_no_mounts(&home)?;
+        }
+        let mut change =
+            Change::new(Action::Delete, USER, name).field("uid", user.entry.uid, Value::Null);
+        if remove_home && !keeps_home {
+            change = change.field("home", user.entry.home.as_str(), Value::Null);
+        }
+        self.host.record_change(change);
+        let busybox = !has_program("userdel");
+        let local = local && has_program("luserdel");
+        let program = match (local, busybox) {
+            (true, _) => "luserdel",
+            (_, true) => "deluser",
+            _ => "userdel",
+        };
+        let mut argv: Vec<String> = vec![program.into()];
+        argv.extend((force && program == "userdel").then(|| "-f".to_string()));
+        argv.extend(remove_home.then(|| if busybox { "--remove-home" } else { "-r" }.to_string()));
+        argv.push(name.into());
+        match self.host.run_mutating(&Command::new(argv).uninterruptible())? {
+            // `userdel` exits with 12 if there was no home directory to remove.
+            Some(output) if output.code != 12 => {
+                output.require_success(&format!("cannot remove the user {name}")).map(|_| ())?
+            }
+            _ => {}
+        }
+        if !self.host.is_live() {
+            self.host.overlay().set_state(USER, name, Value::Null);
+            self.predict_own_group_removed(name, &primary_group)?;
+        } else if self.user_named(name, true)?.is_some() {
+            return Err(did_not_converge("user", name, &["state".into()]));
+        } else if remove_home && !keeps_home && self.host.files().stat(&home)?.is_some() {
+            let failure = Failure::new(format!(
+                "the user {name} was removed, but the home directory {} still exists",
+                home.display()
+            ));
+            return Err(failure
+                .hint("`file` with `state: absent` removes it, or reports why it cannot be removed")
+                .into());
+        }
+        Ok(())
+    }
+}
