@@ -78,6 +78,7 @@ fn modes_and_link_targets_match_those_of_chown_tar_and_ln() {
 - file: {path: /srv/declared, owner: root, mode: u+s}
 - file: {path: /srv/soft, src: ~carol/.profile, state: link}
 - file: {path: /srv/hard, src: ~/key, state: hard}
+- file: {path: /srv/hard-symlink, src: /srv/link, state: hard, follow: false}
 - unarchive: {src: ~carol/open.tar, remote_src: true, dest: '/srv/{{ item.0 }}', extra_opts: ['{{ item.1 }}']}
   loop: [[masked, -v], [kept, -p]]
   become: true
@@ -96,4 +97,39 @@ fn modes_and_link_targets_match_those_of_chown_tar_and_ln() {
     host.engine(&["plan", "--detailed-exitcode"], TASKS).expect_exit(0);
     host.engine(&["undo", "--yes"], TASKS).expect_exit(0);
     assert_eq!(modes("owned copied declared"), "6755 6755 6755");
+}
+
+/// carol owns the setgid directories, but is not in their group.
+const SETGID_SETUP: &str = "set -e; cd /opt; mkdir -p a/b; echo x >a/b/f; chmod 4755 a/b/f
+python3 -m zipfile -c tree.zip a; tar -cf tree.tar a
+cd /srv; install -d -o carol -g adm -m 2775 zip zip-mode tar tar-carol copy carol
+touch target; ln -s target link";
+
+const SETGID_TASKS: &str = "
+- unarchive: {src: /opt/tree.zip, remote_src: true, dest: /srv/zip}
+- unarchive: {src: /opt/tree.zip, remote_src: true, dest: /srv/zip-mode, mode: '0750'}
+- unarchive: {src: /opt/tree.tar, remote_src: true, dest: /srv/tar, extra_opts: [--no-same-owner]}
+- copy: {src: /opt/a, remote_src: true, dest: /srv/copy}
+- file: {path: /srv/hard, src: /srv/link, state: hard}
+- become: true
+  become_user: carol
+  block:
+    - unarchive: {src: /opt/tree.tar, remote_src: true, dest: /srv/tar-carol}
+    - file: {path: /srv/carol/a/b, state: directory}
+";
+
+#[test]
+#[ignore = "needs test hosts"]
+fn whole_trees_inherit_the_group_of_a_setgid_directory() {
+    let host = HostFixture::new(&["python3"]);
+    host.sh(SETGID_SETUP);
+    host.engine(&["plan", "--out", "plan.json"], SETGID_TASKS).expect_exit(0);
+    Program::engine(["apply", "plan.json"], host.path(), host.path()).run().expect_exit(0);
+    host.engine(&["plan", "--detailed-exitcode"], SETGID_TASKS).expect_exit(0);
+    assert_eq!(host.sh("stat -c '%F %h' /srv/hard*"), "regular empty file 2\nsymbolic link 2");
+    assert_eq!(host.sh("find /srv -mindepth 2 ! -group adm"), "");
+    assert_eq!(
+        host.sh("cd /srv; stat -c '%n %a' carol/a/b tar/a/b tar-carol/a/b zip-mode/a/b zip/a/b zip/a/b/f"),
+        "carol/a/b 2755\ntar/a/b 755\ntar-carol/a/b 2755\nzip-mode/a/b 750\nzip/a/b 2755\nzip/a/b/f 755"
+    );
 }

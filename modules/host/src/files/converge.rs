@@ -57,6 +57,9 @@ impl Files<'_> {
             if !is_assumed_parent {
                 self.perform_step(&step)?;
             }
+            if matches!(step.operation, StepAction::MakeDirectory) {
+                self.record_new_directory(&step.resolved);
+            }
             self.host.track_path_change(&step.resolved, &step.change);
             let change = match creator {
                 Some(creator) => self.with_unknown_old_values(&step, creator),

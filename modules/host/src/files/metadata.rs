@@ -7,6 +7,7 @@
 
 pub(crate) mod context;
 pub(super) mod default_acl;
+pub(super) mod setgid;
 pub(crate) mod xattrs;
 
 use super::perform::{FileStep, StepAction};
@@ -45,6 +46,11 @@ pub struct DesiredMetadata {
     pub creation: Creation,
     /// The file on the host that is being copied, with its `user.*` attributes.
     pub source: Option<PathBuf>,
+    /// If true, the paths form a tree, as in an archive. The whole tree inherits the group of a
+    /// setgid directory, even below new directories whose mode lacks the setgid bit.
+    pub is_tree: bool,
+    /// If true, a directory keeps or inherits the setgid bit, even if its desired mode lacks it.
+    pub keeps_setgid: bool,
     /// The attributes that an undo restores.
     pub(crate) restored: Xattrs,
 }

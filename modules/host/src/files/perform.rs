@@ -87,8 +87,11 @@ impl Files<'_> {
             StepAction::MakeDirectory => system::make_directory(resolved, attributes, xattrs),
             StepAction::MakeLink(target) => system::make_link(resolved, target)
                 .and_then(|()| system::set_attributes(resolved, attributes, xattrs, true)),
-            StepAction::MakeHardLink(from) => system::make_hard_link(resolved, from)
-                .and_then(|()| system::set_attributes(resolved, attributes, xattrs, false)),
+            StepAction::MakeHardLink(from) => {
+                system::make_hard_link(resolved, from).and_then(|()| {
+                    system::set_attributes(resolved, attributes, xattrs, from.is_symlink())
+                })
+            }
             StepAction::SetAttributes { is_link } => {
                 system::set_attributes(resolved, attributes, xattrs, *is_link)
             }
@@ -141,7 +144,10 @@ impl Files<'_> {
             StepAction::MakeDirectory => NodeKind::Directory,
             StepAction::MakeLink(target) => NodeKind::Link(target.clone()),
             StepAction::MakeHardLink(from) => {
-                NodeKind::File(self.read_large(from)?.unwrap_or_default())
+                match self.stat_resolved(from)?.and_then(|stat| stat.target) {
+                    Some(target) => NodeKind::Link(target),
+                    None => NodeKind::File(self.read_large(from)?.unwrap_or_default()),
+                }
             }
             StepAction::SetAttributes { .. } => existing_kind,
         };

@@ -1,5 +1,6 @@
 //! Low-level file operations on the real file system: plain reads, and crash-safe atomic writes.
 
+use super::metadata::setgid::{SETGID, is_root_or_member};
 use super::metadata::xattrs::{Target, Xattrs};
 use super::syncing::{may_defer_sync, sync_later};
 use super::{ChattrFlags, FileKind, Stat};
@@ -432,8 +433,14 @@ pub(super) fn make_directory(
     xattrs: &Xattrs,
 ) -> io::Result<()> {
     use std::os::unix::fs::DirBuilderExt;
-    // Keep the directory private until it has its owner and mode.
-    match fs::DirBuilder::new().mode(0o700).create(path) {
+    // Keep the directory private until it has its owner and mode. If the user is not in its group,
+    // that group is inherited, and chmod(2) would clear the inherited setgid bit.
+    let must_avoid_chmod = attributes.mode & SETGID != 0
+        && !is_root_or_member(attributes.gid)
+        && fs::metadata(split_path(path).0)
+            .is_ok_and(|parent| parent.mode() & SETGID != 0 && parent.gid() == attributes.gid);
+    let initial_mode = if must_avoid_chmod { attributes.mode & 0o777 } else { 0o700 };
+    match fs::DirBuilder::new().mode(initial_mode).create(path) {
         // Several inventory hosts may be this same machine, and create the same parent
         // concurrently.
         Err(error)

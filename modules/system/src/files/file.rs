@@ -42,7 +42,8 @@ contract::arguments! {
         /// If true, create a link even if its target does not exist, or if it has to replace a file
         /// or an empty directory.
         force: bool = false,
-        /// If true, set attributes on a symlink's target instead of the link.
+        /// If true, set attributes on a symlink's target instead of the link. If `src` is a symlink,
+        /// `state: hard` also links to its target.
         follow: bool = true,
         /// The modification time: `preserve`, `now`, or a time in `modification_time_format`.
         /// Defaults to `now` for `touch`.
@@ -543,7 +544,12 @@ fn ensure_hard_link(
         return Err(path_error(args, "src is required for creating new hardlinks".into()));
     };
     let source = PathBuf::from(src);
-    let Some(original) = host.files().stat(&source)? else {
+    let original = if args.follow {
+        host.files().stat_followed(&source)?
+    } else {
+        host.files().stat(&source)?
+    };
+    let Some(original) = original else {
         return Err(Failure::new(format!("src does not exist: {src}"))
             .with("msg", "src does not exist")
             .with("dest", lossless_path(&args.path))

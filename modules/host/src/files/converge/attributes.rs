@@ -2,6 +2,7 @@
 //! current ones.
 
 use crate::files::attributes::path_info::format_mode;
+use crate::files::metadata::setgid::{SETGID, is_root_or_member};
 use crate::files::system::Attributes;
 use crate::files::{DesiredPath, FileKind, Files, Mode, Stat, system};
 use protocol::arguments::FromValue;
@@ -65,16 +66,12 @@ impl Files<'_> {
         };
         let in_place = desired.in_place.unwrap_or_else(unsafe_writes_default);
         let mut attributes = Attributes { uid, gid, mode, times: desired.times, in_place, flags };
-        // New entries in a setgid directory inherit its group.
-        if before.is_none()
-            && let Some(parent_stat) =
-                resolved.parent().and_then(|p| self.stat_resolved(p).ok().flatten())
-            && parent_stat.mode & 0o2000 != 0
-        {
-            let inherited =
-                inherit_setgid((parent_stat.gid, parent_stat.mode), attributes, desired);
-            attributes.gid = inherited.0;
-            attributes.mode = if is_directory { inherited.1 } else { attributes.mode };
+        match before {
+            None => self.inherit_from_parent(resolved, kind, desired, &mut attributes),
+            Some(stat) if is_directory && self.host.metadata().keeps_setgid => {
+                attributes.mode |= stat.mode & SETGID;
+            }
+            Some(_) => {}
         }
         Ok(attributes)
     }
@@ -109,10 +106,8 @@ impl Files<'_> {
     /// Returns true if this user can create a file with group `gid`, through membership or a setgid
     /// parent directory.
     fn can_assign_group(&self, resolved: &Path, gid: u32) -> bool {
-        let parent = resolved.parent().and_then(|parent| self.stat_resolved(parent).ok().flatten());
-        parent.is_some_and(|parent| parent.mode & 0o2000 != 0 && parent.gid == gid)
-            || rustix::process::getgroups()
-                .is_ok_and(|all| all.iter().any(|group| group.as_raw() == gid))
+        is_root_or_member(gid)
+            || resolved.parent().and_then(|parent| self.setgid_group(parent)) == Some(gid)
     }
 
     /// Adds the attributes that differ to a change, or all of them for a new entry.
@@ -204,15 +199,4 @@ impl Files<'_> {
             None => Ok(change),
         }
     }
-}
-
-/// Returns the group and mode of a new entry in a setgid directory. It inherits the group, and a
-/// subdirectory also inherits the setgid bit.
-pub(super) fn inherit_setgid(
-    (gid, mode): (u32, u32),
-    child: Attributes,
-    desired: &DesiredPath,
-) -> (u32, u32) {
-    let gid = if desired.group.is_some() { child.gid } else { gid };
-    (gid, if desired.mode.is_some() { child.mode } else { child.mode | (mode & 0o2000) })
 }

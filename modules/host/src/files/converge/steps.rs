@@ -1,7 +1,7 @@
 //! Computes the steps that converge a path, for each kind of desired entry.
 
-use super::attributes::inherit_setgid;
 use crate::files::content::desired::display_path;
+use crate::files::metadata::setgid::SETGID;
 use crate::files::perform::{FileStep, StepAction};
 use crate::files::system::Attributes;
 use crate::files::{DesiredPath, Entry, FileKind, Files, Stat};
@@ -111,9 +111,14 @@ impl Files<'_> {
         for resolved in missing.into_iter().rev() {
             let mut attributes =
                 self.final_attributes(&resolved, desired, None, FileKind::Directory)?;
-            if let Some(ancestor) = ancestor.filter(|a| a.mode & 0o2000 != 0) {
-                (attributes.gid, attributes.mode) =
-                    inherit_setgid((ancestor.gid, ancestor.mode), attributes, desired);
+            if let Some(ancestor) = ancestor.filter(|a| a.mode & SETGID != 0) {
+                self.inherit_setgid(
+                    ancestor.gid,
+                    &resolved,
+                    FileKind::Directory,
+                    desired,
+                    &mut attributes,
+                );
             }
             ancestor = Some(attributes);
             let change = Change::new(Action::Create, "directory", display_path(&resolved)).field(
@@ -193,14 +198,16 @@ impl Files<'_> {
         Ok(steps)
     }
 
-    /// Returns the steps that make `path` a hard link to `source`.
+    /// Returns the steps that make `path` a hard link to `source`, which may be a symlink unless
+    /// `desired.follow` is set.
     fn hard_link_steps(
         &mut self,
         path: &Path,
         source: &Path,
         desired: &DesiredPath,
     ) -> Result<Vec<FileStep>, ModuleError> {
-        let (resolved, resolved_source) = (self.resolve(path, false)?, self.resolve(source, true)?);
+        let (resolved, resolved_source) =
+            (self.resolve(path, false)?, self.resolve(source, desired.follow)?);
         let Some(source_stat) = self.stat_resolved_or_unknown(&resolved_source)? else {
             return Err(ModuleError::failed(format!(
                 "cannot link {} to {}: that file does not exist",
@@ -208,6 +215,8 @@ impl Files<'_> {
                 source.display()
             )));
         };
+        let is_symlink = source_stat.kind == FileKind::Link;
+        let kind = if is_symlink { FileKind::Link } else { FileKind::File };
         let before = self.stat_resolved_or_unknown(&resolved)?;
         self.require_replaceable(path, &resolved, before.as_ref())?;
         if before
@@ -221,7 +230,7 @@ impl Files<'_> {
             };
         }
         let attributes =
-            self.final_attributes(&resolved_source, desired, Some(&source_stat), FileKind::File)?;
+            self.final_attributes(&resolved_source, desired, Some(&source_stat), kind)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
         let change = Change::new(action, "link", display_path(path))
             .field("state", state_name(before.as_ref()), "hard")
@@ -232,7 +241,7 @@ impl Files<'_> {
                 &resolved_source,
                 Some(&source_stat),
                 &attributes,
-                FileKind::File,
+                kind,
                 desired,
             )?
         } else {

@@ -213,6 +213,7 @@ pub(super) fn copy_host_directory(
     source_mode: &Mode,
     dest: &Path,
 ) -> Result<Outcome, ModuleError> {
+    host.desired_metadata().is_tree = true;
     let mut items = Vec::new();
     walk(host, source, Path::new(""), args.local_follow.unwrap_or(false), &mut items)?;
     // Missing parents must not get the source's mode.
