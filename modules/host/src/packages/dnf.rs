@@ -105,6 +105,7 @@ impl Packages<'_> {
             selected.map(|(name, _)| (*name).to_owned()).collect()
         };
         let streams = self.pending_streams(&select(&[Group]), wanted, options)?;
+        let options = &streams::allow_switches(&streams, options);
         let mut messages: Vec<String> = Vec::new();
         match wanted {
             PackageState::Absent => {

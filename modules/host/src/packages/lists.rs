@@ -22,12 +22,16 @@ const FETCH_TIMEOUT_SECS: u64 = 60;
 /// Disables the host's update hooks, which must not run for a plan's private lists.
 const CLEAR_UPDATE_HOOKS: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
 
+/// Returns when apt last changed its lists, or when a hook or `engine` last recorded an update.
+pub(super) fn apt_lists_modified_at() -> Option<SystemTime> {
+    let modified_at = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
+    [APT_UPDATE_STAMP, APT_LISTS_DIR].into_iter().filter_map(modified_at).max()
+}
+
 impl Packages<'_> {
     /// Returns the Unix time at which the package lists were last fetched; 0 if never.
     pub fn lists_fetched_at(&mut self) -> u64 {
-        let modified_at = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
-        let newest = [APT_UPDATE_STAMP, APT_LISTS_DIR].iter().filter_map(|p| modified_at(p)).max();
-        newest
+        apt_lists_modified_at()
             .and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok())
             .map_or(0, |d| d.as_secs())
     }

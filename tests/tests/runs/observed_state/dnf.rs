@@ -58,3 +58,16 @@ fn a_removed_stream_makes_way_for_another() {
     ]));
     assert_eq!(installed(&hosts, "node"), "node-20");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_stream_replaces_the_enabled_one() {
+    let (hosts, site) = start();
+    hosts.sh(0, "dnf -qy install @node:18");
+    for (stream, state) in [(20, "present"), (18, "latest")] {
+        site.assert_converges(
+            json!([{"dnf": {"name": format!("@node:{stream}"), "state": state}}]),
+        );
+        assert_eq!(installed(&hosts, "node"), format!("node-{stream}"));
+    }
+}

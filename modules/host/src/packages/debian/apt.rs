@@ -9,7 +9,7 @@ pub(super) use transaction::{reports_missing_package, reports_rejected_package};
 
 use crate::packages::dpkg::{AptPolicy, parse_policy};
 use crate::packages::failure;
-use crate::packages::lists::{APT_LISTS_DIR, APT_UPDATE_STAMP};
+use crate::packages::lists::{APT_LISTS_DIR, APT_UPDATE_STAMP, apt_lists_modified_at};
 use crate::packages::spec::PackageSpec;
 use crate::packages::{
     PACKAGE_KIND, PackageState, PackageStep, Packages, no_such_package, not_converged_error,
@@ -72,8 +72,8 @@ pub(in crate::packages) const DPKG_STATUS_FILE: &str = "/var/lib/dpkg/status";
 
 impl Packages<'_> {
     /// Runs `apt-get update`, with retries, unless the lists are newer than `valid_for` seconds.
-    /// Returns true if it ran or, in a plan, would run. `report_change` reports the update as a
-    /// change, for tasks that request nothing else.
+    /// Returns true if it changed the lists or, in a plan, would run. `report_change` reports that
+    /// as a change, for tasks that request nothing else.
     pub fn update_apt_cache(
         &mut self,
         valid_for: u64,
@@ -101,7 +101,7 @@ impl Packages<'_> {
         }
         self.record_list_update();
         let command = self.apt_get_command(options, &["update"]);
-        let mut tries = 0;
+        let (modified_before, mut tries) = (apt_lists_modified_at(), 0);
         loop {
             let Some(output) = self.host.run_mutating(&command)? else { return Ok(true) };
             let stderr = output.stderr_text();
@@ -120,13 +120,18 @@ impl Packages<'_> {
             std::thread::sleep(Duration::from_secs((1 << tries.min(16)).min(retries.longest)));
             tries += 1;
         }
+        // As in Ansible, lists that were already current are no change.
+        let is_updated = apt_lists_modified_at() != modified_before;
+        if report_change && !is_updated {
+            self.host.discard_last_change();
+        }
         let _ = std::fs::File::options()
             .create(true)
             .truncate(true)
             .write(true)
             .open(APT_UPDATE_STAMP)
             .and_then(|f| f.set_modified(SystemTime::now()));
-        Ok(true)
+        Ok(is_updated)
     }
 
     /// Installs, upgrades or removes packages with apt, and returns its output, or `None` if

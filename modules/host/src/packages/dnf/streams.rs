@@ -45,6 +45,15 @@ fn enabled_stream(module: &str, options: &DnfOptions) -> Result<Value, ModuleErr
     Ok(stream.map_or(Value::Null, Value::str))
 }
 
+/// Returns the options with which dnf replaces an enabled stream, if one of `changes` does so.
+pub(super) fn allow_switches(changes: &[StreamChange], options: &DnfOptions) -> DnfOptions {
+    let mut options = options.clone();
+    if changes.iter().any(|change| change.before != Value::Null && change.after != Value::Null) {
+        options.flags.push("--setopt=module_stream_switch=True".to_owned());
+    }
+    options
+}
+
 impl Packages<'_> {
     /// Returns the streams that have to change. Call it before the transaction, which enables them.
     pub(super) fn pending_streams(
