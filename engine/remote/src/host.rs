@@ -63,7 +63,10 @@ impl Host {
         user: Option<&Become>,
         request: Box<Request>,
     ) -> Result<SentRequest> {
-        if let Some(name) = removed_user(&request) {
+        // A user who changes their own account keeps the agent that runs the request.
+        let other_user =
+            || modified_user(&request).filter(|name| user.is_none_or(|user| user.user != *name));
+        if let Some(name) = removed_user(&request).or_else(other_user) {
             Box::pin(self.stop_agents_of_user(&name)).await;
         }
         // Retry the login only once the apply has begun, as it may have created the user. Repeated
@@ -131,7 +134,8 @@ impl Host {
         pending
     }
 
-    /// Stops a user's agents, because an account with running processes cannot be removed.
+    /// Stops a user's agents, because an account with running processes cannot be removed or get
+    /// another UID or home, and because a process keeps the groups that it started with.
     async fn stop_agents_of_user(&self, name: &str) {
         let is_this_user =
             |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
@@ -620,19 +624,25 @@ fn removed_user(request: &Request) -> Option<String> {
     {
         return request.is_live().then(|| name.clone());
     }
-    let is_removal = request.is_live()
-        && request.module == "user"
-        && request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
-    is_removal
-        .then(|| {
-            request
-                .args
-                .get("name")
-                .or_else(|| request.args.get("user"))?
-                .as_str()
-                .map(str::to_owned)
-        })
-        .flatten()
+    let is_removal =
+        request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
+    managed_user(request).filter(|_| is_removal)
+}
+
+/// Returns the name of the account whose UID, groups or home a request may change. Excludes root,
+/// whose agent holds the host's lock and lockout guard.
+fn modified_user(request: &Request) -> Option<String> {
+    let sets_identity =
+        || ["uid", "group", "groups", "home"].iter().any(|name| request.args.get(*name).is_some());
+    managed_user(request).filter(|name| name != "root" && sets_identity())
+}
+
+/// Returns the name of the account that a live `user` request manages.
+fn managed_user(request: &Request) -> Option<String> {
+    if !request.is_live() || request.module != "user" {
+        return None;
+    }
+    request.args.get("name").or_else(|| request.args.get("user"))?.as_str().map(str::to_owned)
 }
 
 /// Returns the error for a closed semaphore of connections.

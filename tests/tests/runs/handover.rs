@@ -131,6 +131,20 @@ fn full_agent_continues_plans_and_runs_of_the_core_agent() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn the_handover_survives_a_recreated_home() {
+    let fixture = Fixture::new();
+    fixture.prepare(
+        "
+    - {copy: {dest: ~/old, content: x}, become: true, become_user: carol}
+    - shell: rm -rf ~carol && install -d -o carol ~carol
+    - {ini_file: {path: ~/new, option: a, value: b}, become: true, become_user: carol}",
+    );
+    fixture.engine(&["apply", "--yes"]).expect_exit(0);
+    assert_eq!(fixture.sh("ls ~carol"), "new\n");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
     let fixture = Fixture::new();
     let tasks = "

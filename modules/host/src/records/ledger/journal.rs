@@ -273,12 +273,14 @@ impl RunJournals {
     /// Fails if one of the files cannot be opened.
     pub fn reopen(&mut self) -> io::Result<()> {
         for (file, log) in self.journals.iter_mut().filter(|(_, log)| log.is_opened) {
-            log.writer = Some(
-                OpenOptions::new()
-                    .append(true)
-                    .open(file)
-                    .or_else(|_| OpenOptions::new().append(true).open(done_path(file)))?,
-            );
+            let open = |path: &Path| OpenOptions::new().append(true).open(path);
+            match open(file).or_else(|_| open(&done_path(file))) {
+                Ok(writer) => log.writer = Some(writer),
+                // A task has removed the state directory, perhaps with the home. The next step
+                // starts a new journal.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => *log = Journal::default(),
+                Err(error) => return Err(error),
+            }
         }
         Ok(())
     }
