@@ -20,6 +20,7 @@ pub use crate::compat::arguments::*;
 /// What `arguments!` refers to, outside the public API.
 #[doc(hidden)]
 pub mod unstable {
+    pub use super::conversion::ExpandPaths;
     pub use super::support::Support;
 }
 

@@ -1,6 +1,7 @@
 //! Connections, agents and modules on real hosts.
 
 mod access;
+mod accounts;
 mod agent_delivery;
 mod bus;
 mod bus_logins;

@@ -18,6 +18,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @paths [config_path];
         /// URL of the registry.
         registry_url ["registry", "url"]: String = "https://index.docker.io/v1/".to_string(),
         /// User name for the registry.

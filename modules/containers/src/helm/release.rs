@@ -18,6 +18,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 arguments! {
     pub struct Args {
         @no_leading_dash ["release_name", "release_namespace", "chart_ref"];
+        @paths [chart_ref];
         /// Name of the release.
         release_name ["name"]: String,
         /// Namespace of the release.

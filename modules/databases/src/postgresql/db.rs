@@ -17,6 +17,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Dump = "dump
 arguments! {
     pub struct Args {
         @no_leading_dash ["name"];
+        @paths [target];
         /// The database name.
         name ["db"]: String,
         /// Whether the database should exist, or be dumped to, restored from or renamed to

@@ -31,8 +31,12 @@ impl Host {
     /// Returns the task's environment variables and the home directories of users that this plan
     /// creates or changes, for expanding `$VAR` and `~user` in paths.
     pub fn path_expansion_context(&mut self) -> PathExpansionContext {
+        self.path_expansion()
+    }
+
+    pub(super) fn path_expansion(&self) -> PathExpansionContext {
         let variables = self.programs.environment.clone();
-        let homes = if self.is_live() { Vec::new() } else { self.overlay().homes() };
+        let homes = if self.is_live() { Vec::new() } else { self.overlay.homes() };
         PathExpansionContext { variables, homes }
     }
 

@@ -7,6 +7,7 @@ use crate::overlay::Overlay;
 use crate::overlay::influence::Extent;
 use formats::command_line::is_volatile;
 use formats::program_path::program_name;
+use protocol::arguments::FromValue;
 use protocol::outcome::ModuleError;
 use protocol::value::Map;
 use std::path::{Path, PathBuf};
@@ -52,7 +53,8 @@ impl Host {
 
     /// Returns the paths at or below which a command may read, or `None` if they are unknown.
     fn command_inputs(&self, line: &str, args: &Map) -> Option<Vec<PathBuf>> {
-        let chdir = args.get("chdir").map(|directory| self.expand_home(&directory.to_string()));
+        let parse_chdir = || args.get("chdir").map(PathBuf::from_value).transpose();
+        let chdir = self.path_expansion().in_scope(parse_chdir).ok()?;
         let directory = self.working_directory(chdir.as_deref());
         let search_path = self.env_var("PATH").unwrap_or_default();
         let mut inputs = Vec::new();

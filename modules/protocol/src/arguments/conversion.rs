@@ -54,6 +54,30 @@ impl FromValue for PathBuf {
     }
 }
 
+/// An argument type whose strings can be expanded like paths.
+pub trait ExpandPaths {
+    /// Expands `~`, `~USER`, `$NAME` and `${NAME}`.
+    fn expand_paths(&mut self);
+}
+
+impl ExpandPaths for String {
+    fn expand_paths(&mut self) {
+        *self = expand_path(self, path_expansion::variable, path_expansion::home);
+    }
+}
+
+impl<T: ExpandPaths> ExpandPaths for Option<T> {
+    fn expand_paths(&mut self) {
+        self.iter_mut().for_each(T::expand_paths);
+    }
+}
+
+impl<T: ExpandPaths> ExpandPaths for Vec<T> {
+    fn expand_paths(&mut self) {
+        self.iter_mut().for_each(T::expand_paths);
+    }
+}
+
 /// Returns a user's home directory.
 pub fn home_of(user: &str) -> Option<String> {
     name_service::user(Key::Name(user)).map(|user| user.home)
@@ -71,6 +95,7 @@ fn expand_path(
         Some((if user.is_empty() { variable("HOME") } else { home_of(user) }?, rest))
     });
     let text = match home {
+        Some((home, "")) if home == "/" => home,
         Some((home, rest)) => format!("{}{rest}", home.trim_end_matches('/')),
         None => text.to_string(),
     };

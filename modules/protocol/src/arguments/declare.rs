@@ -29,7 +29,8 @@
 /// `=> Rejected`.
 ///
 /// A first line such as `@no_leading_dash ["name"];` lists the arguments whose values are passed to
-/// programs, and so must not begin with a dash.
+/// programs, and so must not begin with a dash. A line such as `@paths [src];` then lists the
+/// string fields in which `~` and `$NAME` expand, as they do in a `PathBuf`.
 #[macro_export]
 macro_rules! arguments {
     (@default) => { None };
@@ -60,6 +61,7 @@ macro_rules! arguments {
         $(#[$meta:meta])*
         $vis:vis struct $name:ident {
             $(@no_leading_dash [$($guarded:literal),* $(,)?];)?
+            $(@paths [$($path:ident),+];)?
             $( $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)? ),* $(,)?
         }
     ) => {
@@ -82,6 +84,7 @@ macro_rules! arguments {
             fn parse(module: &str, given: &$crate::value::Map) -> Result<Self, $crate::arguments::ArgumentError> {
                 let mut reading = $crate::arguments::ArgumentParser::of(module, given, <Self as $crate::arguments::Arguments>::declared());
                 let args = Self { $( $field: reading.next::<$ty>($crate::arguments!(@default $(|| -> $ty { $default })?)) ),* };
+                $( let mut args = args; $( $crate::arguments::unstable::ExpandPaths::expand_paths(&mut args.$path); )+ )?
                 reading.finish(args)
             }
         }

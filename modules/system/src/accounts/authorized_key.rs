@@ -23,6 +23,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 arguments! {
     pub struct Args {
         @no_leading_dash ["user"];
+        @paths [path];
         /// The user whose authorized keys are managed.
         user: String,
         /// Public keys, one per line, or a URL that the host downloads them from. If `null`, the

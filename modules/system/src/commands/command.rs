@@ -14,6 +14,7 @@ use std::time::SystemTime;
 
 arguments! {
     pub struct Args {
+        @paths [chdir, creates, removes];
         /// The free-form command line after the module name. It is split into words with shell
         /// quoting rules, but without shell expansion.
         _raw_params: Option<String>,

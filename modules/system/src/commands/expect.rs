@@ -12,6 +12,7 @@ use std::time::Duration;
 
 arguments! {
     pub struct Args {
+        @paths [chdir, creates, removes];
         /// The program and its arguments. They are split with shell quoting rules, but no shell is
         /// used.
         command: String,

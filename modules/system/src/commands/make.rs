@@ -7,6 +7,7 @@ use protocol::value::{Map, Value};
 contract::arguments! {
     pub struct Args {
         @no_leading_dash ["target", "targets"];
+        @paths [chdir, file, make];
         /// The directory to run `make` in.
         chdir: String,
         /// The target to build. Defaults to the Makefile's default target.

@@ -11,6 +11,7 @@ use protocol::value::Value;
 
 arguments! {
     struct Args {
+        @paths [chdir, creates, removes, executable];
         /// The free-form command line after the module name.
         _raw_params: Option<String>,
         /// The command line to run.

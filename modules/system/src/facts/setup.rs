@@ -9,6 +9,7 @@ use protocol::wildcard;
 
 arguments! {
     pub struct Args {
+        @paths [fact_path];
         /// The groups of facts to gather, e.g. `all`, `min`, `hardware`, `network`, `virtual` or
         /// `local`. Prefix a group with `!` to exclude it.
         gather_subset: Vec<String> = vec!["all".to_string()],

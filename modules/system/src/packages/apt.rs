@@ -24,6 +24,7 @@ choices! {
 arguments! {
     pub struct Args {
         @no_leading_dash ["name", "default_release", "deb"];
+        @paths [deb];
         /// The package names. Use `name=1.2*` or `name>=1.2` to request a version.
         name ["package", "pkg"]: Option<Vec<String>>,
         /// The desired state of the packages.

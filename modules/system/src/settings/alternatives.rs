@@ -14,6 +14,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Selected = "
 arguments! {
     pub struct Args {
         @no_leading_dash ["name", "link", "path"];
+        @paths [path, link];
         /// Generic name of the link group, such as `editor`.
         name: String,
         /// Path of the program.

@@ -21,6 +21,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 arguments! {
     pub struct Args {
         @no_leading_dash ["name"];
+        @paths [sysctl_file];
         /// Name of the parameter, such as `net.ipv4.ip_forward`.
         name ["key"]: String,
         /// Value of the parameter.

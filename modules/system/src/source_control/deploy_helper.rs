@@ -18,6 +18,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @paths [shared_path, current_path];
         /// The project directory.
         path ["dest"]: PathBuf,
         /// The action. `present` creates the project's directories, `finalize` makes a release

@@ -17,6 +17,7 @@ use std::path::PathBuf;
 contract::arguments! {
     pub struct Args {
         @no_leading_dash ["repo", "remote", "refspec", "version", "reference"];
+        @paths [executable];
         /// The repository: a URL, `host:path` for SSH, or a path on the host.
         repo ["name"]: String,
         /// The directory of the checkout. Not required with `clone: false`.

@@ -19,6 +19,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 arguments! {
     struct Args {
         @no_leading_dash ["dev", "fstype"];
+        @paths [dev];
         /// Path of the block device or image file.
         dev ["device"]: String,
         /// Whether the device should have a file system. `absent` wipes it.

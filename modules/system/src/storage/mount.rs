@@ -19,6 +19,7 @@ choices! {
 arguments! {
     pub struct Args {
         @no_leading_dash ["path", "src"];
+        @paths [path, src];
         /// Path of the mount point.
         path ["name"]: String,
         /// What to mount, such as a device, `UUID=…`, `host:/export`, or a directory for a bind

@@ -20,6 +20,7 @@ use std::time::Duration;
 
 contract::arguments! {
     pub struct Args {
+        @paths [src];
         /// The archive: a path on the controller or, with `remote_src`, a path on the host or a
         /// URL.
         src: Option<String>,
@@ -81,6 +82,7 @@ contract::module! {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.desired_metadata().creation = Creation::Inherited;
+    host.desired_metadata().is_tree = true;
     if let Some(path) = &args.creates
         && host.files().stat_followed(path)?.is_some()
     {
@@ -130,6 +132,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let top_directories = unlisted_top_directories(&members);
+    // Only tar with `--same-permissions`, or the task's mode, clears a directory's setgid bit.
+    host.desired_metadata().keeps_setgid = (is_zip || options.apply_umask)
+        && args.mode.as_ref().is_none_or(|mode| mode.apply(0o2000, true, 0o022) & 0o2000 != 0);
     for member in members {
         if member.kind == Kind::Directory
             && !is_zip

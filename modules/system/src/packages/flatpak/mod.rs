@@ -23,6 +23,7 @@ impl Method {
 arguments! {
     pub struct Args {
         @no_leading_dash ["name", "remote"];
+        @paths [executable];
         /// Applications and runtimes, each as an ID (`org.gimp.GIMP`), an ID with a branch
         /// (`org.gimp.GIMP//stable`), or the URL of a `flatpakref` file.
         name: Vec<String>,

@@ -16,6 +16,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @paths [path];
         /// The cask names.
         name ["cask", "package", "pkg"]: Vec<String> = Vec::new(),
         /// Whether the casks should be installed, up to date or removed.

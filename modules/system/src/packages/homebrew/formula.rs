@@ -15,6 +15,7 @@ choices! {
 
 arguments! {
     pub struct Args {
+        @paths [path];
         /// The formula names. Use `user/tap/formula` for a formula from a tap.
         name ["formula", "package", "pkg"]: Vec<String> = Vec::new(),
         /// Whether the formulae should be installed, up to date, removed, or linked into Homebrew's

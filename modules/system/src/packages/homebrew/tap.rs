@@ -12,6 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
+        @paths [path];
         /// The taps, as `user/repository`.
         name ["tap"]: Vec<String>,
         /// The repository URL, if it is not on GitHub. Only valid with a single tap.

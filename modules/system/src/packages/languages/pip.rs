@@ -22,6 +22,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 
 arguments! {
     pub struct Args {
+        @paths [virtualenv_command];
         /// Package names, optionally with version specifiers (`bottle==0.11`), or version control
         /// URLs.
         name: Option<Vec<String>>,

@@ -1,0 +1,56 @@
+//! Local users: their groups, their homes, and the agents that run as them.
+
+use tests::tasks::HostFixture;
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_new_user_does_not_join_an_existing_group_of_its_name() {
+    let host = HostFixture::new(&[]);
+    host.sh("groupadd docker");
+    let plan = host.converge(
+        "
+- group: {name: shop}
+- {user: {name: '{{ item }}'}, loop: [docker, shop, ann], register: users}
+- copy: {dest: /srv/gids, content: '{{ users.results[0].group }} {{ users.results[1].group }}'}",
+    );
+    assert!(plan.out.contains("100 100"), "{}", plan.out);
+    assert_eq!(host.sh("id -Gn docker; id -Gn shop; id -Gn ann"), "users\nusers\nann");
+
+    // userdel keeps a group that is not the user's primary group.
+    let tasks = "- user: {name: docker, state: absent}\n- group: {name: docker}";
+    let plan = host.converge(tasks);
+    assert!(!plan.out.contains("+ group"), "{}", plan.out);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_become_user_gets_its_new_uid_home_and_groups() {
+    let host = HostFixture::new(&[]);
+    let tasks = "
+- {copy: {dest: ~/before, content: x}, become: true, become_user: carol}
+- user: {name: carol, groups: adm}
+- {shell: id -Gn >~/groups, become: true, become_user: carol}
+- user: {name: carol, uid: 3000, home: /srv/carol, move_home: true}
+- {shell: id -u >~/uid, become: true, become_user: carol}";
+    host.engine(&["apply", "--yes"], tasks).expect_exit(0);
+    assert_eq!(host.sh("cd /srv/carol; cat groups uid before"), "carol adm\n3000\nx");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_home_and_variables_expand_in_path_arguments() {
+    let host = HostFixture::new(&[]);
+    host.sh(r"set -e; cd; mkdir -p tiny/DEBIAN; touch done
+printf 'Package: tiny\nVersion: 1\nArchitecture: all\nMaintainer: x\nDescription: x\n' >tiny/DEBIAN/control
+dpkg-deb -b tiny");
+    host.converge(
+        "
+- apt: {deb: ~/tiny.deb}
+- mount: {path: ~/disk, src: $HOME/disk.img, fstype: ext4, state: present, fstab: /srv/fstab}
+- sysctl: {name: net.ipv4.ip_forward, value: '0', sysctl_file: ~/sysctl.conf, reload: false}
+- command: {cmd: 'false', creates: $HOME/done}
+- shell: {cmd: touch made, chdir: '${HOME}/tiny', creates: made}",
+    );
+    assert_eq!(host.sh("cat /srv/fstab"), "/root/disk.img /root/disk ext4 defaults 0 0");
+    assert_eq!(host.sh("cd; ls sysctl.conf tiny/made"), "sysctl.conf\ntiny/made");
+}
