@@ -78,7 +78,6 @@ fn modes_and_link_targets_match_those_of_chown_tar_and_ln() {
 - file: {path: /srv/declared, owner: root, mode: u+s}
 - file: {path: /srv/soft, src: ~carol/.profile, state: link}
 - file: {path: /srv/hard, src: ~/key, state: hard}
-- file: {path: /srv/hard-symlink, src: /srv/link, state: hard, follow: false}
 - unarchive: {src: ~carol/open.tar, remote_src: true, dest: '/srv/{{ item.0 }}', extra_opts: ['{{ item.1 }}']}
   loop: [[masked, -v], [kept, -p]]
   become: true
@@ -111,6 +110,7 @@ const SETGID_TASKS: &str = "
 - unarchive: {src: /opt/tree.tar, remote_src: true, dest: /srv/tar, extra_opts: [--no-same-owner]}
 - copy: {src: /opt/a, remote_src: true, dest: /srv/copy}
 - file: {path: /srv/hard, src: /srv/link, state: hard}
+- file: {path: /srv/hard-symlink, src: /srv/link, state: hard, follow: false}
 - become: true
   become_user: carol
   block:
