@@ -16,6 +16,8 @@ use std::sync::{Arc, Mutex};
 
 /// The extensions of variable files. If several files exist for a name, the first extension wins.
 const EXTENSIONS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
+/// The extensions of the other files that people keep in these directories.
+const DOCUMENT_EXTENSIONS: [&str; 5] = ["adoc", "license", "md", "rst", "txt"];
 
 /// The files of one `group_vars/` and one `host_vars/`, by group and host.
 #[derive(Debug, Clone, Default)]
@@ -250,6 +252,14 @@ fn read_file(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Resu
 
 fn parse_or_substitute(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     offline::without_use(|| parse_file(path, vault, warnings)).or_else(|error| {
+        // As in a strict process, this is an error only if a host or group has the file's name.
+        if path
+            .extension()
+            .is_some_and(|found| DOCUMENT_EXTENSIONS.iter().any(|name| found == *name))
+            || path.ends_with("README")
+        {
+            return Err(error);
+        }
         let (name, value) = offline::substitute_variables(error, path)?;
         Ok(Vars::from_iter([(name, Var::Source(value))]))
     })
