@@ -21,6 +21,8 @@ pub struct Review {
     pub new_problems: Vec<Problem>,
     /// The mistakes that both revisions have.
     pub old_problems: Vec<Problem>,
+    /// The hosts that were added to an inventory, removed from it, or moved between its groups.
+    pub hosts: Vec<HostChange>,
     /// The changes to how tasks run.
     pub settings: Vec<SettingChange>,
     /// The changed variables whose effects the changes to resources may not show.
@@ -98,6 +100,44 @@ pub struct Problem {
     pub hints: Vec<String>,
 }
 
+/// Hosts whose place in an inventory has changed in the same way.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct HostChange {
+    /// What has happened to them.
+    pub kind: HostChangeKind,
+    /// The hosts.
+    pub hosts: Vec<String>,
+    /// The inventory's sources.
+    pub inventory: String,
+    /// The groups that they are in only in the new revision.
+    pub joined_groups: Vec<String>,
+    /// The groups that they are in only in the base revision.
+    pub left_groups: Vec<String>,
+}
+
+/// How a host's place in an inventory has changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum HostChangeKind {
+    /// Only the new revision has it.
+    Added,
+    /// Only the base revision has it.
+    Removed,
+    /// It is in other groups.
+    Regrouped,
+}
+
+impl HostChangeKind {
+    /// Returns the word that follows the host's name in a report.
+    pub fn participle(self) -> &'static str {
+        match self {
+            HostChangeKind::Added => "added",
+            HostChangeKind::Removed => "removed",
+            HostChangeKind::Regrouped => "regrouped",
+        }
+    }
+}
+
 /// A keyword, connection variable or rule that has changed in the same way on some hosts.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SettingChange {
@@ -118,6 +158,9 @@ pub struct SettingChange {
 pub struct UnknownCause {
     /// A noun phrase for each input.
     pub inputs: Vec<String>,
+    /// The playbooks that need the inputs, if those are roles.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub playbooks: Vec<String>,
     /// The step.
     pub remedy: String,
 }

@@ -14,7 +14,7 @@ mod spool;
 pub(crate) use collector::FileContent;
 pub use collector::{ChangedVariables, Collector};
 pub(crate) use compare::{BECOME_USER, describe_unknown_inputs};
-pub use compare::{Comparison, Effect, Effects, compare};
+pub use compare::{Comparison, Effect, Effects, MissingRole, compare};
 use language::confinement::{Identity, IdentityBuilder};
 pub use preflight::Preflight;
 use protocol::change::Action;
@@ -24,6 +24,9 @@ pub(crate) use snapshot::{RecordedResult, asks_for_version};
 pub use snapshot::{Snapshot, SnapshotRecorder};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// The kind of the resource that stands for a source of variables that cannot be read.
+pub(crate) const UNREADABLE_VARIABLES_KIND: &str = "variables from";
 
 /// How a declaration relates to others for the same resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +54,11 @@ pub(crate) struct Declaration {
     pub(crate) resource: ResourceId,
     /// True if the task affects only a part or an aspect of the resource.
     pub(crate) is_partial: bool,
+    /// True if the resource's name has an unknown part.
+    pub(crate) has_unknown_name: bool,
+    /// For a missing role, a digest of its inputs that are not among its attributes.
+    #[serde(skip)]
+    pub(crate) role_context: Option<String>,
     /// True if the task removes a part of the resource.
     pub(crate) removes_part: bool,
     /// The attributes that name the part.
@@ -147,7 +155,8 @@ pub(crate) struct Origin {
     pub(crate) when: Option<String>,
     /// The parts of the task that could not be evaluated, as they are written.
     pub(crate) text: BTreeMap<String, String>,
-    /// The [`ChangedVariables::dependents`] that the task or its template names.
+    /// The [`ChangedVariables::dependents`] that the task or its template names, and the paths of
+    /// the files that it may use besides `source`.
     pub(crate) variables: Vec<String>,
     /// True for `no_log` and `diff: false`.
     pub(crate) is_hidden: bool,
@@ -163,6 +172,8 @@ impl Declaration {
             key: kind.to_owned(),
             resource: ResourceId::named(kind, name),
             is_partial: false,
+            has_unknown_name: false,
+            role_context: None,
             removes_part: false,
             part_attributes: Vec::new(),
             fixed_settings: Vec::new(),

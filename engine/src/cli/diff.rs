@@ -10,6 +10,7 @@ mod base;
 mod comparison;
 mod evaluation;
 mod git;
+mod membership;
 mod mistakes;
 mod outcome;
 mod request;

@@ -237,7 +237,7 @@ impl<'a> Overview<'a> {
     }
 
     /// Filters the list of hosts without changes, removing those that have resources that are no
-    /// longer declared, or changed settings. No host remains if a diff is incomplete.
+    /// longer declared, changed settings or a new place in the inventory. No host remains if a diff is incomplete.
     pub(crate) fn exclude_hosts_with_undeclared<'h>(
         &self,
         mut hosts: Vec<&'h str>,
@@ -247,6 +247,7 @@ impl<'a> Overview<'a> {
             if review.unevaluated_files().next().is_some() || !review.new_problems.is_empty() {
                 return Vec::new();
             }
+            listed.extend(review.hosts.iter().flat_map(|change| &change.hosts).map(String::as_str));
             listed.extend(
                 review
                     .removed_commands

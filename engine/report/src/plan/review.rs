@@ -3,13 +3,15 @@
 use super::text::format_hosts_abbreviated;
 use indexmap::{IndexMap, IndexSet};
 use plan::review::{
-    ChangedFile, FileStatus, Problem, RemovedCommand, Review, SettingChange, VariableChange,
+    ChangedFile, FileStatus, HostChange, HostChangeKind, Problem, RemovedCommand, Review, Scope,
+    SettingChange, VariableChange,
 };
 use plan::unified_diff::unified_with_context;
 use terminal::plural::pluralize;
 
 /// The number of effects, tasks or causes that an item names. The others are counted.
 const MAX_NAMES: usize = 3;
+const MAX_GROUP_NAMES: usize = 10;
 const MAX_OLD_PROBLEMS: usize = 5;
 const MAX_VARIABLE_LINES: usize = 40;
 /// The number of files with the same reason that are named.
@@ -93,6 +95,12 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
             review.new_problems.iter().map(new_problem_item).collect(),
         ),
         (
+            "inventory",
+            "Changes to the inventory",
+            Normal,
+            review.hosts.iter().map(|change| host_item(change, review.scopes.len() > 1)).collect(),
+        ),
+        (
             "removed-commands",
             "No longer run",
             Normal,
@@ -154,8 +162,15 @@ pub(crate) fn title_counts(review: &Review) -> Vec<String> {
         review.unevaluated_files().partition(|file| file.status == FileStatus::NotEvaluated);
     let variables: IndexSet<&String> =
         review.variables.iter().map(|variable| &variable.name).collect();
+    let hosts = |kind| {
+        let changes = review.hosts.iter().filter(|change| change.kind == kind);
+        changes.flat_map(|change| &change.hosts).collect::<IndexSet<_>>().len()
+    };
     let counts = [
         (review.new_problems.len(), "new mistake", ""),
+        (hosts(HostChangeKind::Added), "host", " added"),
+        (hosts(HostChangeKind::Removed), "host", " removed"),
+        (hosts(HostChangeKind::Regrouped), "host", " regrouped"),
         (review.removed_commands.len(), "command", " no longer run"),
         (variables.len(), "variable", " changed"),
         (review.settings.len(), "setting", " changed"),
@@ -169,10 +184,15 @@ pub(crate) fn title_counts(review: &Review) -> Vec<String> {
 /// Returns the labels and values of what the diff chose to evaluate.
 pub(crate) fn scope_details(review: &Review) -> Vec<(&'static str, String)> {
     let mut details = Vec::new();
-    for scopes in
-        review.scopes.chunk_by(|a, b| a.directory == b.directory && a.playbooks == b.playbooks)
-    {
-        let scope = &scopes[0];
+    let directories: IndexSet<&String> =
+        review.scopes.iter().map(|scope| &scope.directory).collect();
+    let (shown, unaffected): (Vec<&Scope>, Vec<&Scope>) = review.scopes.iter().partition(|scope| {
+        let is_affected =
+            |other: &Scope| other.directory == scope.directory && !other.playbooks.is_empty();
+        directories.len() == 1 || review.scopes.iter().any(is_affected)
+    });
+    for scopes in shown.chunk_by(|a, b| a.directory == b.directory && a.playbooks == b.playbooks) {
+        let scope = scopes[0];
         if !scope.directory.is_empty() {
             details.push(("Directory", scope.directory.clone()));
         }
@@ -189,7 +209,35 @@ pub(crate) fn scope_details(review: &Review) -> Vec<(&'static str, String)> {
         item.push_names(&scope.playbooks, MAX_NAMES, Span::Code);
         details.push(("Playbooks", item.line(str::to_owned, str::to_owned)));
     }
+    let unaffected: IndexSet<String> = unaffected
+        .iter()
+        .map(|scope| if scope.directory.is_empty() { ".".into() } else { scope.directory.clone() })
+        .collect();
+    if !unaffected.is_empty() {
+        let mut item = Item::default();
+        item.push_names(&Vec::from_iter(unaffected), MAX_NAMES, Span::Code);
+        details.push(("Unaffected directories", item.line(str::to_owned, str::to_owned)));
+    }
     details
+}
+
+fn host_item(change: &HostChange, names_inventory: bool) -> Item {
+    let mut item = Item::of([hosts_span(&change.hosts)]);
+    if names_inventory {
+        let inventory = Span::Code(change.inventory.clone());
+        item.spans.extend([Span::Fixed(" ("), inventory, Span::Fixed(")")]);
+    }
+    item.spans.extend([Span::Fixed(": "), Span::Fixed(change.kind.participle())]);
+    for (words, groups) in
+        [("; now in ", &change.joined_groups), ("; no longer in ", &change.left_groups)]
+    {
+        item.spans.extend((!groups.is_empty()).then_some(Span::Fixed(words)));
+        item.push_names(groups, MAX_GROUP_NAMES, Span::Code);
+    }
+    if change.kind == HostChangeKind::Removed {
+        item.spans.push(Span::Fixed("; whatever was deployed stays in place"));
+    }
+    item
 }
 
 fn problem_item(problem: &Problem) -> Item {
@@ -295,6 +343,11 @@ fn cause_items(review: &Review) -> Vec<Item> {
     for cause in &review.causes {
         let mut item = Item::default();
         item.push_names(&cause.inputs, MAX_NAMES, Span::Message);
+        if !cause.playbooks.is_empty() {
+            item.spans.push(Span::Fixed(" (needed by "));
+            item.push_names(&cause.playbooks, MAX_NAMES, Span::Code);
+            item.spans.push(Span::Fixed(")"));
+        }
         item.spans.extend([Span::Fixed(": "), Span::Message(cause.remedy.clone())]);
         items.push(item);
     }

@@ -1,6 +1,6 @@
 //! Receives the declarations of an offline run, and answers its queries from a snapshot.
 
-use super::spool::{self, Index};
+use super::spool::{self, Index, MissingRoleCall};
 use super::{Declaration, Preflight, RecordedResult, Settings, Snapshot};
 use language::confinement::Identity;
 use language::locks::lock;
@@ -24,6 +24,8 @@ pub struct ChangedVariables {
     pub with_readers: BTreeSet<String>,
     /// The `names`, and the variables that are derived from them.
     pub dependents: BTreeSet<String>,
+    /// The absolute paths of all changed files.
+    pub files: Vec<PathBuf>,
 }
 
 /// Writes out what the tasks of an offline run declare.
@@ -206,6 +208,14 @@ impl Collector {
         let digest = digest ^ u128::from(declaration.is_recurring);
         let state = &mut *lock(&self.state);
         declaration.origin.play = state.index.plays.len().saturating_sub(1);
+        if let Some(context) = declaration.role_context.take() {
+            state.index.missing_role_calls.insert(MissingRoleCall {
+                role: declaration.resource.name.clone(),
+                playbook: declaration.origin.playbook.clone(),
+                host: host.to_owned(),
+                context,
+            });
+        }
         let shown = (&declaration.origin, &declaration.resource, &declaration.real_name);
         let line_key = (digest, spool::hash_of(shown));
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);

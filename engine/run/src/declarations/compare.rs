@@ -2,6 +2,7 @@
 
 mod effects;
 mod host;
+mod missing_roles;
 mod resource;
 mod settings;
 mod variables;
@@ -11,14 +12,16 @@ use super::{Category, Declaration, Origin};
 pub use effects::{Effect, Effects};
 use indexmap::{IndexMap, IndexSet};
 use language::unstable::offline::UnevaluatedTask;
+pub use missing_roles::MissingRole;
 use plan::event::{Changed, Status};
-use plan::review::{RemovedCommand, SettingChange, VariableChange};
+use plan::review::{HostChange, HostChangeKind, RemovedCommand, SettingChange, VariableChange};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
-use protocol::change::Action;
+use protocol::change::{Action, PACKAGE_LISTS};
 use protocol::model::resource::ResourceId;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 pub(crate) use resource::{BECOME_USER, describe_unknown_inputs};
 use resource::{Certainty, Difference};
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fs::File;
 use std::io;
 
@@ -40,6 +43,12 @@ pub struct Comparison {
     pub sources: BTreeSet<String>,
     /// The digests of the unknown inputs on which the differences depend.
     pub unknown_inputs: BTreeSet<String>,
+    /// The roles that are not installed, by name.
+    pub missing_roles: BTreeMap<String, MissingRole>,
+    /// True if both revisions call those roles with the same keywords, sources of variables and results.
+    pub has_same_role_contexts: bool,
+    /// True if a play of the base revision has a host that has left the inventory.
+    has_removed_hosts: bool,
     /// The hosts for which an input has changed whose effects cannot be evaluated.
     pub(super) uncertain_hosts: HashSet<String>,
     /// The resources in [`Plan::left`], by host.
@@ -61,7 +70,8 @@ struct TaskKey {
 /// Compares the files that two [`Collector`](super::Collector)s have written, from their current
 /// positions. `directories` holds the directory in which both revisions were evaluated, and the
 /// directory to show instead. `is_broken` returns true for a playbook that the new revision loads
-/// only in part, so that its missing resources are not reported as no longer declared.
+/// only in part, so that its missing resources are not reported as no longer declared. Nor are
+/// those of the hosts that `host_changes` removes, because no apply can prune them.
 ///
 /// # Errors
 /// Fails if a file cannot be read.
@@ -70,6 +80,7 @@ pub fn compare(
     head: File,
     directories: (&str, &str),
     is_broken: impl Fn(&str) -> bool,
+    host_changes: &[HostChange],
 ) -> io::Result<Comparison> {
     let (mut base, mut head) = (Reader::open(base, directories)?, Reader::open(head, directories)?);
     let mut comparison = Comparison::default();
@@ -90,7 +101,14 @@ pub fn compare(
     let mut warnings = IndexSet::new();
     let mut removed_commands: IndexMap<String, IndexSet<String>> = IndexMap::new();
     let mut settings = settings::SettingChanges::default();
-    for host in &hosts {
+    let mut removed_hosts: HashSet<&String> = HashSet::new();
+    for change in host_changes {
+        for host in &change.hosts {
+            comparison.effects.insert(Effect::of_host(host, change.kind), [host.clone()].into());
+            removed_hosts.extend((change.kind == HostChangeKind::Removed).then_some(host));
+        }
+    }
+    for (number, host) in hosts.iter().enumerate() {
         let host::HostComparison { mut differences, mut removed, untriggered_handlers } =
             host::compare(host, &mut base, &mut head)?;
         removed.retain(|old| !is_broken(&old.origin.playbook));
@@ -105,8 +123,18 @@ pub fn compare(
             is_added_or_removed: true,
             ..Effect::of(old, indexes)
         });
-        for effect in changed.chain(undeclared) {
+        // `add_host` and the implicit `localhost` need no inventory.
+        let is_removed = number >= current_host_count && removed_hosts.contains(host);
+        for mut effect in changed.chain(undeclared) {
+            if is_removed {
+                effect.description = Effect::of_host(host, HostChangeKind::Removed).description;
+                effect.failure = None;
+            }
             comparison.effects.entry(effect).or_default().insert(host.clone());
+        }
+        if is_removed {
+            comparison.has_removed_hosts = true;
+            continue;
         }
         settings.add_host(host, &mut base, &mut head, &mut comparison.effects)?;
         for handler in untriggered_handlers {
@@ -125,7 +153,10 @@ pub fn compare(
             }
             add_difference(&mut tasks, host, difference);
         }
-        for command in removed.extract_if(.., |old| old.action == Action::Run) {
+        let leaves_nothing = |old: &Declaration| {
+            old.action == Action::Run || old.resource.kind_name() == PACKAGE_LISTS
+        };
+        for command in removed.extract_if(.., |old| leaves_nothing(old)) {
             removed_commands.entry(command.resource.to_string()).or_default().insert(host.clone());
         }
         let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
@@ -152,6 +183,9 @@ pub fn compare(
             hosts: Vec::from_iter(hosts),
         }),
     );
+    comparison.missing_roles = missing_roles::collect([&base.index, &head.index]);
+    comparison.has_same_role_contexts =
+        base.index.missing_role_calls == head.index.missing_role_calls;
     comparison.sources = &base.index.sources | &head.index.sources;
     Ok(comparison)
 }
@@ -239,7 +273,11 @@ fn describe_untriggered_handler(handler: &Difference) -> String {
 /// it is not mistaken for the whole resource.
 fn describe_removed(old: &Declaration) -> String {
     let resource = &old.resource;
-    let description = if old.is_partial && resource.part.is_none() {
+    let is_nameless =
+        resource.name.is_empty() || old.has_unknown_name && resource.name == UNKNOWN_PLACEHOLDER;
+    let description = if is_nameless && resource.part.is_none() {
+        format!("{} of the task `{}`", resource.kind_name(), old.origin.task)
+    } else if old.is_partial && resource.part.is_none() {
         format!("{} in {resource}", playbook::short_name(&old.origin.module))
     } else {
         resource.to_string()
@@ -313,6 +351,7 @@ impl Comparison {
     /// Returns true if the revisions differ, or may differ, in anything that they declare.
     pub fn has_differences(&self) -> bool {
         self.plan.totals().has_work()
+            || self.has_removed_hosts
             || !self.plan.left.is_empty() || !self.removed_commands.is_empty()
             // These two alter nothing in a full apply of this revision.
             || self.settings.iter().any(|setting| !matches!(&*setting.name, "tags" | "notify"))

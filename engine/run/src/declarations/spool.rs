@@ -32,6 +32,17 @@ pub(super) struct Index {
     pub(super) variables: HashMap<String, BTreeMap<String, BTreeMap<String, String>>>,
     /// The text of those definitions, by name and digest.
     pub(super) definitions: HashMap<String, HashMap<String, String>>,
+    pub(super) missing_role_calls: BTreeSet<MissingRoleCall>,
+}
+
+/// One use of a role that is not installed.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct MissingRoleCall {
+    pub(super) role: String,
+    pub(super) playbook: String,
+    pub(super) host: String,
+    /// The declaration's `role_context`.
+    pub(super) context: String,
 }
 
 /// The start of a line, which suffices to detect a difference.

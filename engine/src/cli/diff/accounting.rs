@@ -6,7 +6,7 @@ use super::survey::{FileNote, Survey};
 use super::workspace::{BASE, HEAD, Workspace};
 use indexmap::IndexSet;
 use language::unstable::offline::{Cause, CauseKind, FileUse};
-use plan::review::{ChangedFile, FileStatus};
+use plan::review::{ChangedFile, FileStatus, HostChange};
 use run::declarations::Effect;
 use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
@@ -49,6 +49,14 @@ pub(super) fn account(
                     && summary.groups.get(name).is_none_or(Vec::is_empty)
             })
     };
+    let is_removed_host = |name: &String| {
+        let mut changes = compared.iter().flat_map(|scope| &scope.host_changes);
+        changes.any(|change| change.hosts.contains(name))
+            && compared.iter().map(|scope| &scope.summaries[HEAD]).all(|head| {
+                !head.groups.contains_key(name)
+                    && head.hosts.as_ref().is_some_and(|hosts| !hosts.contains(name))
+            })
+    };
     let mut accounts = Accounts::default();
     for (path, note) in &survey.files {
         let (mut effects, mut cause, mut is_used) = (Vec::new(), None, false);
@@ -62,7 +70,15 @@ pub(super) fn account(
                 .map(|summary| summary.findings.files.get(&workspace.checkout.join(path)));
             let is_repaired =
                 matches!(old, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Mistake);
-            let usage = if is_repaired { new.or(old) } else { new.max(old) };
+            let mut usage = if is_repaired { new.or(old) } else { new.max(old) };
+            // Plays and tasks reach a missing role only through the inputs that were compared.
+            if matches!(usage, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Role)
+                && note.is_playbook
+                && note.variables.is_empty()
+                && scope.compared.comparison.has_same_role_contexts
+            {
+                usage = Some(&FileUse::Used);
+            }
             let is_used_here = matches!(usage, Some(FileUse::Used));
             let is_loaded = matches!(usage, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Role)
                 && (!note.has_only_variables || !note.readers.is_empty())
@@ -71,7 +87,12 @@ pub(super) fn account(
             if let Some(FileUse::Partial(found)) = usage {
                 cause = Some(found);
             }
+            let is_own_host = |change: &HostChange| {
+                note.owner.as_ref().is_some_and(|owner| change.hosts.contains(owner))
+            };
             if is_config
+                || !note.role_updates.is_empty()
+                || scope.compared.host_changes.iter().any(is_own_host)
                 || new.max(old).is_some_and(|usage| {
                     *usage != FileUse::Loaded || note.is_inventory || !note.has_only_variables
                 })
@@ -91,6 +112,8 @@ pub(super) fn account(
             None
         } else if let Some(file) = opaque_files.get(path.as_path()) {
             Some(file.reason.to_owned())
+        } else if note.owner.as_ref().is_some_and(is_removed_host) {
+            None
         } else if let Some(cause) = cause.filter(|cause| cause.kind == CauseKind::Role) {
             // Every missing role of a play can read all its variables, so `cause` is an arbitrary one.
             let is_related = |role: &&Cause| {
@@ -128,6 +151,13 @@ pub(super) fn account(
         } else if note.is_named_by_variable && !missing_roles.is_empty() {
             accounts.causes.extend(missing_roles.iter().cloned());
             Some("a variable names it, probably for a role that is not installed".to_owned())
+        } else if let Some(playbook) = &note.external_role_user
+            && note.playbooks.iter().all(is_read)
+        {
+            Some(format!(
+                "no evaluated task uses it, but `{}` needs roles from outside the repository, which may",
+                playbook.display()
+            ))
         } else if let Some(pattern) = note.patterns.first()
             && note.playbooks.iter().any(is_read)
             && note.patterns.iter().flat_map(|pattern| pattern.split(',')).all(is_empty_group)

@@ -98,6 +98,12 @@ impl<'a> ScopeEffects<'a> {
             names.filter_map(|name| self.by_variable.get(name.as_str())).flatten().copied();
         let mut found = self.on_own_hosts(note, readers.collect());
         found.extend(listed(&self.by_source, path));
+        let effects = &self.compared.comparison.effects;
+        found.extend(listed(&self.by_playbook, Path::new("")).filter(|index| {
+            self.effect(*index).is_some_and(|effect| effect.is_host_change)
+                && (note.is_inventory && !note.has_same_data
+                    || note.owner.as_ref().is_some_and(|owner| effects[*index].contains(owner)))
+        }));
         let is_changed = |index: &usize| {
             !note.has_same_data && self.effect(*index).is_some_and(|effect| effect.is_task_changed)
         };
@@ -136,8 +142,13 @@ impl<'a> ScopeEffects<'a> {
         let own = listed(&self.by_tasks_file, path).filter(|_| !note.has_same_data);
         let nearby = own.chain(readers.filter(|index| reachable.contains(index)));
         found.extend(nearby.filter(|index| !self.explained.contains(index)));
-        if found.is_empty() && is_evaluated {
-            found = &reachable - &self.explained;
+        let has_own = |found: &Indexes| {
+            found
+                .iter()
+                .any(|index| self.effect(*index).is_some_and(|effect| !effect.is_host_change))
+        };
+        if !has_own(&found) && is_evaluated {
+            found.extend(&reachable - &self.explained);
         }
         if found.is_empty() && is_evaluated && !note.has_only_variables {
             // An include, a list of roles or a group decides whether another file's tasks run.

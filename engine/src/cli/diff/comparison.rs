@@ -105,7 +105,7 @@ impl Revisions {
             Workspace { checkout: self.root(), project: &project, trees, request, environment };
 
         let survey = workspace.survey(self.survey_request(&workspace)).map_err(system_error)?;
-        workspace.request.changed_variables = survey.changed_variables();
+        workspace.request.changed_variables = survey.changed_variables(&project);
         let scopes = survey
             .scopes
             .iter()
@@ -147,6 +147,10 @@ impl Revisions {
         SurveyRequest {
             revisions: trees.each_ref().map(revision),
             changed: trees[HEAD].changed_files(&trees[BASE]),
+            missing_submodules: trees
+                .iter()
+                .flat_map(|tree| tree.missing_submodules.clone())
+                .collect(),
             directory: self.directory.clone(),
             has_installed_roles: request.readable.iter().any(|path| contains_dependencies(path)),
             discovery: if is_complete { Discovery::Never } else { request.discovery },

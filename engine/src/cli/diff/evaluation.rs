@@ -6,7 +6,7 @@ use super::workspace::write_summary;
 use crate::cli::exit::CommandResult;
 use crate::cli::rules::InventoryRules;
 use crate::cli::setup::session::{Session, runtime};
-use inventory::SubstituteHosts;
+use inventory::{PLACEHOLDER_SOURCE, SubstituteHosts};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::locks::lock;
 use language::unstable::offline;
@@ -80,7 +80,16 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     }
     let changed_variables = std::mem::take(&mut request.changed_variables);
     let targets = std::mem::take(&mut request.targets);
+    let reads_only_inventory = request.reads_only_inventory;
     let (hosts, playbook, connection) = request.into_options();
+    if reads_only_inventory {
+        let mut summary = summarize(&Session::without_playbook(&hosts, &connection)?);
+        // The variables beside the playbooks are missing from these.
+        summary.protections.clear();
+        summary.findings = offline::findings();
+        write_summary(&mut out, &summary).map_err(pipe_error)?;
+        return Ok(EXIT_DONE);
+    }
     let session = Session::open(&hosts, &playbook, &connection, false)?;
     let mut summary = summarize(&session);
     let collector =
@@ -128,7 +137,12 @@ fn summarize(session: &Session) -> ProjectSummary {
         Err(errors) => errors.into_iter().next().map(|error| (host.clone(), Err(error.summary))),
     };
     let groups = inventory.groups.keys().filter(|group| *group != "all");
+    let hosts =
+        inventory.hosts.iter().filter(|(_, host)| !host.vars.contains_key(PLACEHOLDER_SOURCE));
+    let hosts: Vec<String> = hosts.map(|(name, _)| name.clone()).collect();
     ProjectSummary {
+        has_placeholders: hosts.len() < inventory.hosts.len(),
+        hosts: Some(hosts),
         sources: session.inventory_sources.clone(),
         playbooks: session.playbooks.clone(),
         groups: groups.map(|group| (group.clone(), inventory.hosts_of(group))).collect(),

@@ -5,11 +5,11 @@ use super::request::ProjectSummary;
 use super::scope::ComparedScope;
 use super::workspace::HEAD;
 use indexmap::{IndexMap, IndexSet};
-use language::unstable::offline::CauseKind;
+use language::unstable::offline::{Cause, CauseKind};
 use plan::annotations::Base;
 use plan::review::{self, Review, UnknownCause};
 use run::declarations::Comparison;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 
 /// How the work tree differs from its base.
@@ -41,6 +41,17 @@ impl Outcome {
         let mut review = Review { files: accounts.files, ..Review::default() };
         review.scopes.extend(scopes.iter().filter(|_| is_discovered).map(describe_scope));
         let (mut project, mut causes) = (ProjectSummary::default(), accounts.causes);
+        let host_changes = scopes.iter().flat_map(|scope| &scope.host_changes);
+        review.hosts = host_changes.collect::<IndexSet<_>>().into_iter().cloned().collect();
+        // A role that its condition skips on every host is loaded, but explains nothing.
+        if scopes.iter().any(|scope| !scope.role_users.is_empty()) {
+            causes.retain(|cause| {
+                cause.kind != CauseKind::Role
+                    || scopes.iter().any(|scope| scope.role_users.contains_key(&cause.name))
+            });
+        }
+        causes.extend(scopes.iter().flat_map(|scope| &scope.causes).cloned());
+        review.causes = describe_causes(&causes, &scopes);
         let (mut new_problems, mut old_problems, mut comparisons) =
             (IndexSet::new(), IndexSet::new(), Vec::new());
         let mut variables: IndexMap<_, Vec<String>> = IndexMap::new();
@@ -58,7 +69,6 @@ impl Outcome {
             project.protections.extend(summary.protections);
             new_problems.extend(scope.new_problems);
             old_problems.extend(scope.old_problems);
-            causes.extend(scope.causes);
             review.settings.append(&mut scope.comparison.settings);
             for command in scope.comparison.removed_commands.drain(..) {
                 commands.entry(command.description).or_default().extend(command.hosts);
@@ -86,15 +96,6 @@ impl Outcome {
         );
         review.new_problems = new_problems.difference(&old_problems).cloned().collect();
         review.old_problems = Vec::from_iter(old_problems);
-        let mut inputs: IndexMap<String, IndexSet<String>> = IndexMap::new();
-        for cause in causes.iter().filter(|cause| cause.kind != CauseKind::Mistake) {
-            inputs.entry(cause.kind.remedy().to_owned()).or_default().insert(cause.to_string());
-        }
-        review.causes.extend(
-            inputs
-                .into_iter()
-                .map(|(remedy, inputs)| UnknownCause { inputs: Vec::from_iter(inputs), remedy }),
-        );
         let comparison = comparisons.into_iter().reduce(|mut all, mut next| {
             all.plan.plays.append(&mut next.plan.plays);
             all.plan.left.append(&mut next.plan.left);
@@ -111,6 +112,25 @@ impl Outcome {
             is_unusable,
         }
     }
+}
+
+/// Groups the causes by their remedy.
+fn describe_causes(causes: &BTreeSet<Cause>, scopes: &[ComparedScope<'_>]) -> Vec<UnknownCause> {
+    let mut by_remedy: IndexMap<&str, (IndexSet<String>, BTreeSet<String>)> = IndexMap::new();
+    for cause in causes.iter().filter(|cause| cause.kind != CauseKind::Mistake) {
+        let (inputs, playbooks) = by_remedy.entry(cause.kind.remedy()).or_default();
+        inputs.insert(cause.to_string());
+        if cause.kind == CauseKind::Role {
+            let users = scopes.iter().filter_map(|scope| scope.role_users.get(&cause.name));
+            playbooks.extend(users.flatten().map(|path| path.display().to_string()));
+        }
+    }
+    let causes = by_remedy.into_iter().map(|(remedy, (inputs, playbooks))| UnknownCause {
+        inputs: Vec::from_iter(inputs),
+        playbooks: Vec::from_iter(playbooks),
+        remedy: remedy.to_owned(),
+    });
+    causes.collect()
 }
 
 /// Keeps hosts apart that have the same name in several inventories.

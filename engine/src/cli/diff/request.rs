@@ -45,6 +45,8 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) assumes_variables: bool,
     /// If not empty, each playbook is evaluated in a run of its own.
     pub(super) targets: Vec<Target>,
+    /// True if the revision has none of the playbooks, so that only its hosts and groups are wanted.
+    pub(super) reads_only_inventory: bool,
     /// If set, the process surveys both revisions instead of evaluating one.
     pub(super) survey: Option<SurveyRequest>,
 }
@@ -83,6 +85,7 @@ impl EvaluationRequest {
             changed_variables: ChangedVariables::default(),
             assumes_variables: false,
             targets: Vec::new(),
+            reads_only_inventory: false,
             survey: None,
         }
     }
@@ -122,6 +125,10 @@ impl EvaluationRequest {
 pub(super) struct ProjectSummary {
     pub(super) sources: Vec<String>,
     pub(super) playbooks: Vec<PathBuf>,
+    /// The hosts, without placeholders. `None` if the inventory was not read.
+    pub(super) hosts: Option<Vec<String>>,
+    /// True if placeholders stand for the hosts of a source that cannot be read.
+    pub(super) has_placeholders: bool,
     /// The hosts of each group except `all`.
     pub(super) groups: IndexMap<String, Vec<String>>,
     /// What is protected on each host, or why that cannot be read.
@@ -136,6 +143,6 @@ pub(super) struct ProjectSummary {
 impl ProjectSummary {
     /// Returns true if there are mistakes, and nothing has been evaluated.
     pub(super) fn is_unusable(&self) -> bool {
-        !self.has_plays && !self.findings.mistakes.is_empty()
+        !self.has_plays && !self.playbooks.is_empty() && !self.findings.mistakes.is_empty()
     }
 }

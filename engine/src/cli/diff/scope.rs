@@ -1,14 +1,14 @@
 //! Evaluates and compares both revisions of one scope: some playbooks with one inventory.
 
-use super::mistakes;
 use super::request::ProjectSummary;
 use super::survey::{Scope, Survey};
 use super::workspace::{BASE, HEAD, Output, Workspace};
+use super::{membership, mistakes};
 use indexmap::IndexMap;
 use language::unstable::offline::{Cause, CauseKind, FileUse, UnevaluatedTask};
-use plan::review::{Problem, SettingChange};
+use plan::review::{HostChange, Problem, SettingChange};
 use run::declarations::{Comparison, compare};
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -17,6 +17,9 @@ pub(super) struct ComparedScope<'a> {
     pub(super) scope: &'a Scope,
     pub(super) comparison: Comparison,
     pub(super) summaries: [ProjectSummary; 2],
+    pub(super) host_changes: Vec<HostChange>,
+    /// The playbooks that need each missing role, relative to the repository.
+    pub(super) role_users: BTreeMap<String, BTreeSet<PathBuf>>,
     pub(super) new_problems: Vec<Problem>,
     pub(super) old_problems: Vec<Problem>,
     /// What the unknown changes depend on.
@@ -71,8 +74,32 @@ impl<'a> ComparedScope<'a> {
             is_all_broken || !broken.is_empty() && broken.contains(&resolve(Path::new(playbook)))
         };
         let [copy, checkout] = [workspace.project, workspace.checkout].map(Path::to_string_lossy);
+        let mut host_changes = Vec::new();
+        let mut old_files =
+            old.findings.mistakes.iter().filter_map(|mistake| mistake.file.as_ref());
+        let was_broken = old_files
+            .any(|file| survey.files.get(&resolve(file)).is_some_and(|note| note.is_inventory));
+        if !is_all_broken && !was_broken {
+            let sources = if new.sources.is_empty() { &old.sources } else { &new.sources };
+            let name = |source: &String| resolve(Path::new(source)).display().to_string();
+            let inventory = sources.iter().map(name).collect::<Vec<_>>().join(", ");
+            host_changes = membership::compare(&inventory, &old, &new);
+        }
+        let directories = (&*copy, &*checkout);
         let mut comparison =
-            compare(base.declarations, head.declarations, (&copy, &checkout), is_broken)?;
+            compare(base.declarations, head.declarations, directories, is_broken, &host_changes)?;
+        // With playbooks from the command line, these files are reported for all hosts instead.
+        for (file, note) in survey.files.iter().filter(|_| scope.targets.is_some()) {
+            let path = workspace.checkout.join(file);
+            for update in &note.role_updates {
+                let names = (&*file.to_string_lossy(), &*path.to_string_lossy());
+                comparison.add_role_update(names, &update.roles, update.versions.as_ref());
+            }
+        }
+        let role_users = comparison.missing_roles.iter().map(|(name, role)| {
+            (name.clone(), role.playbooks.iter().map(|path| resolve(Path::new(path))).collect())
+        });
+        let role_users = role_users.collect();
 
         let cause =
             |digest| new.findings.causes.get(digest).or_else(|| old.findings.causes.get(digest));
@@ -115,6 +142,8 @@ format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link
             scope,
             comparison,
             summaries: [old, new],
+            host_changes,
+            role_users,
             new_problems,
             old_problems,
             causes,

@@ -1,6 +1,7 @@
 //! Finds out, without evaluating anything, which playbooks the changed files may affect, and with which
 //! inventories they run. It parses both revisions, so it runs in the sandbox.
 
+mod dependencies;
 mod index;
 mod inline_variables;
 mod inventories;
@@ -11,6 +12,7 @@ mod references;
 mod targets;
 
 use crate::cli::diff::tree::normalize;
+use dependencies::RoleUpdate;
 use index::Index;
 use inventories::Sources;
 use inventory::{Inventory, ReadOptions};
@@ -48,6 +50,8 @@ pub(super) struct SurveyRequest {
     /// The base revision and the new one.
     pub(super) revisions: [Revision; 2],
     pub(super) changed: Vec<PathBuf>,
+    /// The submodules of which the clone lacks a commit.
+    pub(super) missing_submodules: BTreeSet<PathBuf>,
     /// The working directory.
     pub(super) directory: PathBuf,
     pub(super) discovery: Discovery,
@@ -69,8 +73,10 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    pub(super) fn changed_variables(&self) -> ChangedVariables {
-        let mut all = ChangedVariables::default();
+    /// `project` is the directory in which the revisions are evaluated.
+    pub(super) fn changed_variables(&self, project: &Path) -> ChangedVariables {
+        let files = self.files.keys().map(|path| project.join(path)).collect();
+        let mut all = ChangedVariables { files, ..ChangedVariables::default() };
         for (name, variable) in self.files.values().flat_map(|note| &note.variables) {
             all.names.insert(name.clone());
             all.with_readers.extend(variable.has_readers.then(|| name.clone()));
@@ -101,6 +107,7 @@ pub(super) struct Scope {
     pub(super) playbook_count: usize,
     /// The hosts whose groups or inline variables differ, if those are known.
     pub(super) changed_hosts: Option<BTreeSet<String>>,
+    pub(super) is_inventory_changed: bool,
     /// True if the directory has `group_vars` or `host_vars`, but no playbook or inventory to use them.
     pub(super) has_detached_variables: bool,
 }
@@ -129,6 +136,11 @@ pub(super) struct FileNote {
     /// True if hosts besides the owner's may use those variables.
     pub(super) affects_other_hosts: bool,
     pub(super) is_inventory: bool,
+    pub(super) is_playbook: bool,
+    /// The roles from outside the repository that it updates.
+    pub(super) role_updates: Vec<RoleUpdate>,
+    /// A playbook in a directory above it that needs such roles, if it belongs to no role, host or group.
+    pub(super) external_role_user: Option<PathBuf>,
     /// True if an inventory variable holds its path.
     pub(super) is_named_by_variable: bool,
     /// The host patterns of the plays that use it, if those are known.
@@ -206,14 +218,15 @@ impl SurveyRequest {
         let tracer = Tracer::new(&index);
         let (notes, reaches): (Vec<_>, Vec<_>) =
             self.changed.iter().map(|path| self.trace(&tracer, path)).unzip();
-        let inventory_files =
-            self.revisions.each_ref().map(|revision| inventories::find_files(revision, &index));
+        let external_role_users =
+            tracer.trace_external_roles(index.external_roles.iter()).playbooks;
+        let inventory_files = inventories::find_files(&self.revisions, &index);
         let is_discovered = match self.discovery {
             Discovery::Never => false,
             Discovery::WithoutDefaults => !self.has_defaults(&index),
             Discovery::Always => true,
         };
-        let scopes = if is_discovered {
+        let mut scopes = if is_discovered {
             self.discover(&tracer, &files, &inventory_files, &reaches)
         } else {
             let inventory = [Some(self.inventory.clone()), Some(self.inventory.clone())];
@@ -224,8 +237,36 @@ impl SurveyRequest {
         let mut sources: Vec<PathBuf> =
             scopes.iter().flat_map(|scope| self.inventory_paths(scope)).collect();
         sources.extend(inventory_files.concat().into_iter().map(Path::to_owned));
-        files.iter_mut().for_each(|(path, note)| note.is_inventory = is_source(path, &sources));
+        for scope in &mut scopes {
+            let sources = self.inventory_paths(scope);
+            scope.is_inventory_changed = self.changed.iter().any(|path| is_source(path, &sources));
+        }
+        for path in &self.changed {
+            let Some(note) = files.get_mut(path) else { continue };
+            note.is_inventory = is_source(path, &sources);
+            if note.is_inventory {
+                self.add_inventory_variables(&tracer, path, note);
+            } else if !note.is_playbook && note.owner.is_none() && index.role_of(path).is_none() {
+                let mut users = external_role_users.iter();
+                let user = users.find(|user| path.starts_with(layout::parent(user)));
+                note.external_role_user = user.map(|user| user.to_path_buf());
+                note.is_auxiliary &= user.is_none_or(|user| {
+                    !layout::is_nested_dotfile(path) || path.parent() == user.parent()
+                });
+            }
+        }
         Survey { scopes, is_discovered, files }
+    }
+
+    /// Adds the changed variables of an inventory file, if it can be read on its own.
+    fn add_inventory_variables(&self, tracer: &Tracer<'_>, path: &Path, note: &mut FileNote) {
+        let sources = vec![path.display().to_string()];
+        let read = |revision: &Revision| revision.read_inventory(Path::new(""), &sources);
+        if let [Some(old), Some(new)] = self.revisions.each_ref().map(read) {
+            for name in inline_variables::changed_in_inventory(&[old, new]) {
+                note.variables.insert(name.clone(), tracer.describe_variable(name));
+            }
+        }
     }
 
     /// Returns true if there is a playbook, and it may have hosts, without any discovery.
@@ -303,6 +344,8 @@ impl SurveyRequest {
         let mut note = FileNote {
             has_same_data: matches!(&roots, [Some(old), Some(new)] if references::is_same_data(old, new)),
             is_auxiliary: layout::is_auxiliary(path),
+            is_playbook: index.playbooks.contains_key(path),
+            role_updates: dependencies::of_requirements(path, &roots),
             owner: layout::owner(path)
                 .map(|(Owner::Group(name) | Owner::Host(name))| name.to_owned()),
             ..FileNote::default()
@@ -314,8 +357,14 @@ impl SurveyRequest {
                     |root| root.as_map().is_some(),
                 )
             });
+        if self.missing_submodules.contains(path) {
+            note.role_updates.extend(dependencies::of_submodule(path, &index.external_roles));
+        }
         let mut reach = Reach::default();
-        if self.global_files.iter().any(|file| file == path) {
+        if !note.role_updates.is_empty() {
+            let roles = note.role_updates.iter().flat_map(|update| &update.roles);
+            reach = tracer.trace_external_roles(roles);
+        } else if self.global_files.iter().any(|file| file == path) {
             reach.playbooks = tracer.all_playbooks();
         } else if has_visible_variables {
             let [old, new]: [HashMap<_, _>; 2] =

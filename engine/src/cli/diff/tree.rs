@@ -27,6 +27,7 @@ pub(super) struct RevisionTree {
     /// Links are created last, so that no file is written through one.
     links: Vec<(PathBuf, PathBuf)>,
     opaque: BTreeMap<PathBuf, OpaqueFile>,
+    pub(super) missing_submodules: Vec<PathBuf>,
     /// The names that the revision uses as groups.
     pub(super) group_names: BTreeSet<String>,
 }
@@ -39,6 +40,7 @@ impl RevisionTree {
             directories: HashSet::new(),
             links: Vec::new(),
             opaque: BTreeMap::new(),
+            missing_submodules: Vec::new(),
             group_names: BTreeSet::new(),
         }
     }
@@ -149,6 +151,7 @@ impl RevisionTree {
 
     pub(super) fn add_missing_submodule(&mut self, path: &Path, commit: &str) {
         self.versions.insert(path.to_owned(), format!("submodule {commit}"));
+        self.missing_submodules.push(path.to_string_lossy().into_owned().into());
         self.add_opaque(path, "submodule", "the clone lacks one of its commits", commit.as_bytes());
     }
 

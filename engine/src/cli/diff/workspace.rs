@@ -78,10 +78,12 @@ impl Workspace<'_> {
             request.inventory.retain(|source| !is_in_other_only(Path::new(source)));
         }
         let uses_default_playbook = targets.is_none() && self.request.playbooks.is_empty();
-        if scope.inventory[side].is_none() || request.playbooks.is_empty() && !uses_default_playbook
-        {
+        request.reads_only_inventory = request.playbooks.is_empty() && !uses_default_playbook;
+        let has_no_inventory = scope.inventory[side].is_none();
+        if has_no_inventory || request.reads_only_inventory && !scope.is_inventory_changed {
+            let hosts = has_no_inventory.then(Vec::new);
             return Ok(Output {
-                summary: Some(ProjectSummary::default()),
+                summary: Some(ProjectSummary { hosts, ..ProjectSummary::default() }),
                 declarations: tempfile::tempfile()?,
                 messages: String::new(),
                 status: ExitStatus::default(),

@@ -98,3 +98,52 @@ fn a_private_variable_of_a_missing_role_is_no_misspelling() {
     edit(&project, "site.yaml", "{{ domain", "{{ _domain");
     project.run(0, "diff");
 }
+
+#[test]
+fn a_large_or_latin_1_file_is_compared_by_line() {
+    let large = format!("{}size 1\n", "# A comment that pads the file\n".repeat(40_000));
+    let tasks = " [copy: {src: large, dest: /large}, copy: {src: latin, dest: /latin}]";
+    let project = repository(&[("site.yaml", &playbook(tasks)), ("large", &large)]);
+    project.write("latin", b"# Caf\xe9 menu\nsize 1\n");
+    super::commit(&project);
+    edit(&project, "large", "size 1", "size 2");
+    project.write("latin", b"# Caf\xe9 menu\nsize 2\n");
+    let change = |path| format!("db-1 update file {path}; content: -size 1 +size 2");
+    assert_eq!(changes(&project), ["/large", "/latin"].map(change));
+}
+
+#[test]
+fn packages_with_unknown_names_stay_declared_while_their_task_does() {
+    let tasks = " [{name: Tools, package: {name: '{{ tools[ansible_os_family] }}'}}]";
+    let project = repository(&[
+        ("site.yaml", &playbook(tasks)),
+        ("group_vars/db.yaml", "tools: {Debian: [vim]}\n"),
+    ]);
+    edit(&project, "group_vars/db.yaml", "vim", "nano");
+    assert_eq!(changes(&project), ["db-1 ? package (known after apply)"]);
+    assert!(project.run(0, "diff").contains("+- nano"));
+    project.write("site.yaml", playbook(" []"));
+    assert_eq!(changes(&project), ["db-1 left package of the task `Tools`"]);
+}
+
+#[test]
+fn a_changed_template_is_shown_if_a_partly_unknown_name_may_select_it() {
+    let tasks = " [template: {src: '{{ ansible_os_family }}.conf.j2', dest: /a}]";
+    let project =
+        repository(&[("site.yaml", &playbook(tasks)), ("templates/Debian.conf.j2", "size 1\n")]);
+    edit(&project, "templates/Debian.conf.j2", "1", "2");
+    assert_eq!(changes(&project), ["db-1 ? file /a"]);
+    assert!(project.run(0, "diff").contains("+size 2"));
+}
+
+#[test]
+fn a_likely_secret_hides_only_its_neighbours_in_a_long_list() {
+    let records = format!("records: [--password, canary, {}old]\n", "a, ".repeat(12));
+    let project = repository(&[
+        ("site.yaml", "- hosts: db\n  roles: [acme.bind]\n"),
+        ("group_vars/db.yaml", &records),
+    ]);
+    edit(&project, "group_vars/db.yaml", "old", "new");
+    assert!(project.run(0, "diff").contains("+- new"));
+    assert!(!project.run(0, "diff --format json").contains("canary"));
+}

@@ -26,7 +26,9 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::run::Run;
 use crate::apply::run::redaction::with_secrets_marked;
-use crate::declarations::{Category, Collector, Declaration, Origin, RecordedResult};
+use crate::declarations::{
+    Category, Collector, Declaration, Origin, RecordedResult, UNREADABLE_VARIABLES_KIND,
+};
 use crate::vars::HostScope;
 use conditions::UnknownConditions;
 pub(super) use conditions::possible_include_conditions;
@@ -184,8 +186,9 @@ fn add_declaration(
         declaration.unknown_reason.get_or_insert_with(|| "may fail".into());
     }
     let (notifies, missing_handlers) = handlers::notified(ctx, scope);
-    let source = declaration.origin.source.take();
-    declaration.origin = Origin { notifies, missing_handlers, triggers, source, ..origin(ctx) };
+    let Origin { source, variables, .. } = std::mem::take(&mut declaration.origin);
+    declaration.origin =
+        Origin { notifies, missing_handlers, triggers, source, variables, ..origin(ctx) };
     add_inputs(ctx, scope, &mut declaration);
     settings::add_to(ctx, scope, &mut declaration);
     lock(&ctx.declarations).push(declaration);
@@ -203,8 +206,10 @@ fn add_inputs(ctx: &TaskContext<'_>, scope: &HostScope, declaration: &mut Declar
         .as_deref()
         .filter(|_| short_name(&ctx.task.action.module) == "template")
         .map(Path::new);
-    (origin.text_hash, origin.variables) =
+    let (text_hash, variables) =
         reads::summary(ctx, source, &collector.changed_variables.dependents);
+    origin.text_hash = text_hash;
+    origin.variables.extend(variables);
     origin.is_hidden = written::is_hidden(ctx, scope);
     origin.when = (!origin.is_hidden).then(|| written::conditions(ctx));
     if declaration.category == Category::Failure {
@@ -372,9 +377,17 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
         if is_file && collector.is_new_source(ctx.host, &source.identity) {
             let (name, reason) = (source.cause.to_string(), "it may set or override any variable");
             let mut declaration =
-                Declaration::opaque("variables from", name, &source.identity, reason);
-            declaration.key = format!("variables from {}", source.cause.name);
-            declaration.origin = Origin { task: "variables".into(), ..origin(ctx) };
+                Declaration::opaque(UNREADABLE_VARIABLES_KIND, name, &source.identity, reason);
+            let file = &source.cause.name;
+            declaration.key = format!("{UNREADABLE_VARIABLES_KIND} {file}");
+            // It belongs to no task, so the hosts of all plays can share one entry.
+            declaration.origin = Origin {
+                task: "variables".into(),
+                module: "variables".into(),
+                place: file.clone(),
+                variables: vec![Path::new(".").join(file).display().to_string()],
+                ..origin(ctx)
+            };
             collector.add(ctx.host, declaration);
         }
     }

@@ -2,8 +2,9 @@
 
 use super::resource::Difference;
 use crate::declarations::spool::Index;
-use crate::declarations::{Category, Declaration, Origin};
+use crate::declarations::{Category, Declaration, Origin, UNREADABLE_VARIABLES_KIND};
 use indexmap::IndexMap;
+use plan::review::HostChangeKind;
 use std::collections::BTreeSet;
 
 /// The hosts of each effect.
@@ -32,6 +33,8 @@ pub struct Effect {
     pub is_added_or_removed: bool,
     /// True if the report cannot show how a value changes, although it is no secret.
     pub has_unknown_values: bool,
+    /// True if it is a host's new place in the inventory.
+    pub is_host_change: bool,
     /// True for `no_log` and `diff: false`.
     pub is_hidden: bool,
 }
@@ -45,6 +48,11 @@ impl Effect {
             source: origin.source.clone(),
             ..Effect::default()
         }
+    }
+
+    pub(super) fn of_host(host: &str, kind: HostChangeKind) -> Effect {
+        let description = format!("host {host} {}", kind.participle());
+        Effect { description, is_host_change: true, ..Effect::default() }
     }
 
     pub(super) fn of_difference(difference: &Difference, indexes: [&Index; 2]) -> Effect {
@@ -72,6 +80,9 @@ impl Effect {
                 error.lines().next().unwrap_or_default()
             )
         });
+        let is_unreadable = resource.kind_name() == UNREADABLE_VARIABLES_KIND;
+        let failure =
+            failure.or_else(|| is_unreadable.then(|| format!("the effects depend on {name}")));
         Effect {
             description,
             failure,

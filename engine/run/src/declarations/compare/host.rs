@@ -4,6 +4,7 @@ use super::resource::{self, Certainty, Difference, Positioned};
 use crate::declarations::spool::{Header, Reader};
 use crate::declarations::{Category, Declaration};
 use indexmap::IndexMap;
+use plan::review::MISSING_ROLE_KIND;
 use protocol::change::Action;
 use protocol::model::kind::Kind;
 use protocol::value::Value;
@@ -58,13 +59,17 @@ pub(super) fn compare(
         }
     }
     removed.retain(|old| old.origin.handler.is_none() && old.category != Category::Failure);
-    for old in removed.extract_if(.., |old| old.category == Category::Opaque) {
+    let has_unknown_effects = |old: &mut Rc<Declaration>| {
+        old.category == Category::Opaque && old.resource.kind_name() != MISSING_ROLE_KIND
+    };
+    for old in removed.extract_if(.., has_unknown_effects) {
         differences.push(Difference {
             is_added_or_removed: true,
             ..Difference::unknown(&(0, old), "it is no longer used")
         });
     }
     pair_replaced_commands(&mut differences, &mut removed);
+    pair_unknown_names(&mut differences, &mut removed);
     resolve_triggers(&mut differences);
     add_stale_queries(&mut differences, head, &new)?;
     let untriggered_handlers = add_handlers(&mut differences, head, &new)?;
@@ -109,6 +114,28 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
             resource::planned_field("instead of", Value::Null, before)
         });
     }
+}
+
+/// An unknown name differs as soon as one of its inputs does, although it may still name the same
+/// resources. If the task remains, that is one unknown change instead of a removal and an addition.
+fn pair_unknown_names(differences: &mut [Difference], removed: &mut Vec<Rc<Declaration>>) {
+    removed.retain(|old| {
+        let successor = differences.iter_mut().find(|difference| {
+            let new = &difference.declaration;
+            difference.is_added_or_removed
+                && old.has_unknown_name
+                && new.has_unknown_name
+                && (&old.origin.task, old.resource.kind_name(), &old.resource.name, old.action)
+                    == (&new.origin.task, new.resource.kind_name(), &new.resource.name, new.action)
+        });
+        let Some(difference) = successor else { return true };
+        difference.is_added_or_removed = false;
+        difference.has_unknown_values = true;
+        if difference.change.action == Action::Create {
+            difference.change.action = Action::Update;
+        }
+        false
+    });
 }
 
 /// Treats a task with `when: result is changed` like a handler: it runs if the registering task differs.

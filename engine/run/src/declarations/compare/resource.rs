@@ -5,7 +5,7 @@ use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
 use protocol::model::kind::{Kind, RECREATED_FIELD};
 use protocol::unstable::withheld::NOT_SHOWN;
-use protocol::value::Value;
+use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -242,7 +242,8 @@ impl DeclarationGroup {
         if first.action != Action::Run && first.category != Category::Opaque {
             fields.iter_mut().filter(|field| field.name != "content").for_each(add_name_to_diff);
         }
-        let has_unknown_values = old.is_some_and(|old| self.has_hidden_change(old));
+        let has_unknown_values =
+            old.is_some_and(|old| self.has_hidden_change(old) || self.has_more_gaps(old));
         if first.category == Category::Failure {
             fields = written_fields(old.map(|old| &old.first().origin.text), &first.origin.text);
         } else if let Some(old) =
@@ -320,6 +321,14 @@ impl DeclarationGroup {
         self.attributes().any(|new| {
             old.attribute(&new.name)
                 .is_some_and(|old| !old.has_same_value(new) && is_hidden(new, old))
+        })
+    }
+
+    /// Returns true if an unknown part has been added to an attribute, or has replaced a known one.
+    fn has_more_gaps(&self, old: &DeclarationGroup) -> bool {
+        let gaps = |value: &Attribute| value.display_value.matches(UNKNOWN_PLACEHOLDER).count();
+        self.attributes().any(|new| {
+            new.is_unknown && old.attribute(&new.name).is_some_and(|old| gaps(old) < gaps(new))
         })
     }
 

@@ -41,6 +41,8 @@ pub(super) struct Index<'a> {
     pub(super) playbooks: BTreeMap<&'a Path, Playbook<'a>>,
     /// True if a role that the repository lacks may still be evaluated.
     pub(super) has_installed_roles: bool,
+    /// The names of the roles that plays use, but that the repository lacks.
+    pub(super) external_roles: BTreeSet<String>,
     pub(super) variable_files: HashSet<&'a Path>,
     /// The variables that tasks set or register.
     pub(super) task_variables: HashSet<String>,
@@ -260,7 +262,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    fn find_roles(&self, name: &str) -> Vec<Item<'a>> {
+    fn find_roles(&mut self, name: &str) -> Vec<Item<'a>> {
         // A collection's role is `NAMESPACE.COLLECTION.ROLE`.
         let short_name = name.splitn(3, '.').nth(2).filter(|_| !name.contains('/'));
         let mut roles = Vec::new();
@@ -275,7 +277,9 @@ impl<'a> Index<'a> {
         }
         if roles.is_empty() {
             // The role is installed elsewhere, if at all.
-            roles.push(Item::Named(Reference::AnyVariable));
+            self.external_roles.insert(name.to_owned());
+            let references = [Reference::AnyVariable, Reference::Role(name.to_owned())];
+            roles.extend(references.map(Item::Named));
             if self.has_installed_roles {
                 roles.extend([Reference::PlayHosts, Reference::Group(None)].map(Item::Named));
             }

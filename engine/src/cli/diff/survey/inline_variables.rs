@@ -1,6 +1,7 @@
-//! Finds the changed variables in the `vars` of plays and in YAML inventories.
+//! Finds the changed variables in the `vars` of plays and in inventories.
 
 use super::references::{entries, is_same_data};
+use inventory::{Inventory, Var};
 use language::yaml::Node;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +24,22 @@ pub(super) fn changed(roots: &[Option<Node>; 2]) -> BTreeSet<&str> {
         })
     };
     old.keys().chain(new.keys()).copied().filter(|name| !is_same(name)).collect()
+}
+
+/// Returns the variables whose definitions differ for a host or group that both inventories have.
+pub(super) fn changed_in_inventory([old, new]: &[Inventory; 2]) -> BTreeSet<&String> {
+    let hosts =
+        new.hosts.iter().filter_map(|(name, host)| Some((&old.hosts.get(name)?.vars, &host.vars)));
+    let groups = new
+        .groups
+        .iter()
+        .filter_map(|(name, group)| Some((&old.groups.get(name)?.vars, &group.vars)));
+    let mut names = BTreeSet::new();
+    for (old, new) in hosts.chain(groups) {
+        let differs = |name: &&String| old.get(*name).map(Var::raw) != new.get(*name).map(Var::raw);
+        names.extend(old.keys().chain(new.keys()).filter(differs));
+    }
+    names
 }
 
 fn values(mapping: Option<&Node>) -> impl Iterator<Item = &Node> {

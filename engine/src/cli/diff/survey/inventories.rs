@@ -7,7 +7,7 @@ use super::references::{self, entries};
 use crate::cli::setup::config::Config;
 use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::InventoryOptions;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const INVENTORY_WORDS: [&str; 6] =
@@ -55,8 +55,21 @@ pub(super) fn has_inventory_name(path: &Path) -> bool {
     has_word(path, &INVENTORY_WORDS) || has_word(path, &ENVIRONMENT_WORDS)
 }
 
+/// Returns the inventory files of each revision. A file that looks like one in only one revision
+/// probably has a mistake in the other, which the evaluation then reports.
+pub(super) fn find_files<'a>(
+    revisions: &'a [Revision; 2],
+    index: &Index<'a>,
+) -> [Vec<&'a Path>; 2] {
+    let found: BTreeSet<&Path> =
+        revisions.iter().flat_map(|revision| find_in_revision(revision, index)).collect();
+    revisions.each_ref().map(|revision| {
+        revision.files.iter().map(PathBuf::as_path).filter(|path| found.contains(path)).collect()
+    })
+}
+
 /// Returns the files of a revision that look like inventories.
-pub(super) fn find_files<'a>(revision: &'a Revision, index: &Index<'a>) -> Vec<&'a Path> {
+fn find_in_revision<'a>(revision: &'a Revision, index: &Index<'a>) -> Vec<&'a Path> {
     let is_inventory = |path: &&'a Path| {
         let is_candidate = !layout::is_below(path, &OTHER_DIRECTORIES)
             && layout::owner(path).is_none()

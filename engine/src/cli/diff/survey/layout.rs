@@ -12,6 +12,11 @@ pub(super) enum Owner<'a> {
 pub(super) fn owner(path: &Path) -> Option<Owner<'_>> {
     let mut names = names(path).skip_while(|name| !matches!(*name, "group_vars" | "host_vars"));
     let (directory, entry) = (names.next()?, names.next()?);
+    // Elsewhere, `.md` may be the end of a host's name.
+    let is_nested_document = names.next().is_some() && has_document_extension(path);
+    if is_nested_document || entry.starts_with("README") {
+        return None;
+    }
     let stem = [".yml", ".yaml", ".json"].iter().find_map(|suffix| entry.strip_suffix(suffix));
     let name = stem.unwrap_or(entry);
     Some(if directory == "group_vars" { Owner::Group(name) } else { Owner::Host(name) })
@@ -61,10 +66,14 @@ pub(super) fn holds_variables(path: &Path) -> bool {
     is_yaml(path) && names(path).any(|name| name.contains("vars") || name == "defaults")
 }
 
+fn has_document_extension(path: &Path) -> bool {
+    matches!(extension(path), "md" | "rst" | "adoc")
+}
+
 /// Returns true for documentation, tests of roles, and the settings of other tools.
 pub(super) fn is_auxiliary(path: &Path) -> bool {
     let name = names(path).next_back().unwrap_or_default();
-    let is_document = matches!(extension(path), "md" | "rst" | "adoc")
+    let is_document = has_document_extension(path)
         || ["README", "LICENSE", "COPYING", "CHANGELOG", "CODEOWNERS"]
             .iter()
             .any(|start| name.starts_with(start));
@@ -72,6 +81,14 @@ pub(super) fn is_auxiliary(path: &Path) -> bool {
         || is_below(path, &["molecule"])
         || names(path).next() == Some("docs");
     (is_document || is_tooling) && !is_below(path, &["files", "templates"])
+}
+
+/// Returns true for a file such as `services/shop/.env`, which only its own name hides.
+pub(super) fn is_nested_dotfile(path: &Path) -> bool {
+    let mut names = names(path);
+    names.next_back().is_some_and(|name| name.starts_with('.') && !name.starts_with(".git"))
+        && !parent(path).as_os_str().is_empty()
+        && !is_auxiliary(&path.with_file_name("file"))
 }
 
 /// Returns the directory of the role whose entry point or variables this file is.

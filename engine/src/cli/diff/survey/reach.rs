@@ -87,6 +87,19 @@ impl<'a> Tracer<'a> {
         reach
     }
 
+    /// Traces roles from outside the repository.
+    pub(super) fn trace_external_roles<'r>(
+        &self,
+        names: impl Iterator<Item = &'r String>,
+    ) -> Reach<'a> {
+        let roles: Vec<_> = names.map(|name| Item::Named(Reference::Role(name.clone()))).collect();
+        Reach {
+            playbooks: self.index.playbooks_using(roles.iter().cloned()),
+            plays: self.index.plays_using(roles),
+            ..Reach::default()
+        }
+    }
+
     /// Adds the reach of some of the variables that `file` defines.
     pub(super) fn trace_variables(&self, file: &'a Path, names: &[String], reach: &mut Reach<'a>) {
         let readers = self.readers(names);

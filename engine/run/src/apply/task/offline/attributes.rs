@@ -12,7 +12,7 @@ use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 /// A longer value is compared, but not shown.
-const MAX_SHOWN_BYTES: usize = 256 << 10;
+pub(super) const MAX_SHOWN_BYTES: usize = 4 << 20;
 
 /// A rendered argument.
 #[derive(Clone)]

@@ -1,6 +1,6 @@
 //! The content that the tasks of an offline run take from the project's files.
 
-use super::attributes::RenderedArgument;
+use super::attributes::{MAX_SHOWN_BYTES, RenderedArgument};
 use super::{unknown_input, variables};
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::content::{find_source_file, render_template_file};
@@ -10,6 +10,7 @@ use language::confinement::{self, Identity, IdentityBuilder};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::{file_read_error, inputs, planned};
 use language::locks::lock;
+use language::template::Scope;
 use language::unstable::offline::{self, Cause, CauseKind};
 use protocol::arguments::FromValue;
 use protocol::model::text::{Gap, Text};
@@ -17,8 +18,8 @@ use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// A larger file is hashed without being loaded.
-const MAX_LOADED_BYTES: u64 = 1 << 20;
+/// A file that is not UTF-8 counts as text if at most this share of its bytes is not ASCII.
+const MAX_NON_ASCII_PERCENT: usize = 10;
 /// The depth at which a directory is assumed to contain itself through a symbolic link.
 const MAX_DEPTH: usize = 32;
 
@@ -32,15 +33,7 @@ pub(super) fn locate(
     error: &mut Option<Box<Diagnostic>>,
 ) -> std::result::Result<PathBuf, Value> {
     if source.first_unknown().is_some() {
-        let action = &ctx.task.action;
-        let node = action
-            .args
-            .iter()
-            .find(|(name, _)| name == "src")
-            .map(|(_, node)| node)
-            .or(action.free_form.as_ref());
-        let name =
-            node.and_then(|node| ctx.run.templates.render_with_gaps(node, &scope.template_scope()));
+        let name = partial_source_name(ctx, scope);
         let pattern = name.map(|name| name.to_string().replace(Gap::Unknown.placeholder(), "*"));
         // The arguments of a script follow its name.
         let pattern = pattern
@@ -64,6 +57,46 @@ pub(super) fn locate(
         error.get_or_insert(problem);
         unknown_input("a missing file", &name)
     })
+}
+
+/// Renders the name of the task's source file, with gaps for its unknown parts.
+fn partial_source_name(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Text> {
+    let action = &ctx.task.action;
+    let named = action.args.iter().find(|(name, _)| name == "src").map(|(_, node)| node);
+    ctx.run
+        .templates
+        .render_with_gaps(named.or(action.free_form.as_ref())?, &scope.template_scope())
+}
+
+/// Returns the changed files that the task's partly unknown `src` may name, each as an argument with
+/// its path and content. `kind` is `files` or `templates`.
+pub(super) fn changed_candidates(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    kind: &str,
+) -> Vec<RenderedArgument> {
+    // Without a known part, the name would be blamed for every file.
+    let has_known_part = |name: &Text| {
+        name.split('/')
+            .last()
+            .is_some_and(|file_name| file_name.literals().any(|part| !matches!(part, "" | ".j2")))
+    };
+    let name =
+        partial_source_name(ctx, scope).filter(|name| name.has_gaps() && has_known_part(name));
+    let (Some(name), Some(collector)) = (name, ctx.run.mode.collector()) else { return Vec::new() };
+    let directories: Vec<PathBuf> =
+        scope.search_path(kind).iter().filter_map(|path| path.canonicalize().ok()).collect();
+    let depth = name.split('/').len();
+    let is_candidate = |file: &&PathBuf| {
+        let relative = directories.iter().filter_map(|directory| file.strip_prefix(directory).ok());
+        let mut names = relative.chain([file.as_path()]).map(Path::to_string_lossy);
+        names.any(|text| text.split('/').count() == depth && name.matches(&text)) && file.is_file()
+    };
+    let argument = |file: &PathBuf| {
+        let name = Path::new(".").join(Cause::of_file(CauseKind::DynamicName, file).name);
+        RenderedArgument { name: name.display().to_string(), ..file_content(ctx, file) }
+    };
+    collector.changed_variables.files.iter().filter(is_candidate).map(argument).collect()
 }
 
 /// Returns an unknown value labelled with a digest of `input`, these files and the variables that
@@ -102,7 +135,7 @@ fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
     let by_digest = |digest: String| {
         (Value::from(digest), Some(Text::literal(format!("({size} bytes)")).into()))
     };
-    if size > MAX_LOADED_BYTES && confinement::may_read(path) {
+    if size > MAX_SHOWN_BYTES as u64 && confinement::may_read(path) {
         offline::record_read(path);
         return ctx.run.remotes.contents().store_file(path).map(by_digest);
     }
@@ -119,8 +152,19 @@ fn read(ctx: &TaskContext<'_>, path: &Path) -> Result<FileContent> {
     }
     Ok(match std::str::from_utf8(&bytes) {
         Ok(text) if !text.contains('\0') => (Value::str(text), None),
+        _ if is_legacy_text(&bytes) => {
+            let latin_1: String = bytes.iter().copied().map(char::from).collect();
+            (formats::digest::content_hash(&bytes).into(), Some(Text::literal(latin_1).into()))
+        }
         _ => by_digest(formats::digest::content_hash(&bytes)),
     })
+}
+
+/// Returns true for text in an encoding such as Latin-1.
+fn is_legacy_text(bytes: &[u8]) -> bool {
+    let non_ascii = bytes.iter().filter(|byte| !byte.is_ascii()).count();
+    non_ascii * 100 <= bytes.len() * MAX_NON_ASCII_PERCENT
+        && bytes.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
 }
 
 /// Renders a template file, and removes the Jinja options from `args`.

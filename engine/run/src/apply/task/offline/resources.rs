@@ -180,7 +180,8 @@ impl DeclarationBuilder<'_> {
         let mut declaration = Declaration::new(category, kind, name.text().to_string());
         declaration.action = action;
         let identity = name.digest(&mut declaration);
-        if name.value.first_unknown().is_some() {
+        declaration.has_unknown_name = name.value.first_unknown().is_some();
+        if declaration.has_unknown_name {
             let causes = describe_unknown_inputs(declaration.unknown_inputs.iter());
             declaration.unknown_reason =
                 Some(format!("acts on something that depends on {causes}"));
@@ -457,12 +458,20 @@ impl DeclarationBuilder<'_> {
         let path = match located {
             Ok(path) => path,
             Err(unknown) => {
-                self.push_declaration(
+                let mut settings = content::changed_candidates(self.ctx, self.scope, kind);
+                let paths: Vec<String> = settings.iter().map(|file| file.name.clone()).collect();
+                settings.push(RenderedArgument::new("content", unknown));
+                let declaration = self.push_declaration(
                     FILE,
                     (PATH_KEY_PREFIX, "file"),
                     &file_destination,
-                    &[RenderedArgument::new("content", unknown)],
+                    &settings,
                 );
+                if !paths.is_empty() {
+                    let reason = "its source file is chosen at run time";
+                    declaration.unknown_reason.get_or_insert_with(|| reason.to_owned());
+                }
+                declaration.origin.variables = paths;
                 return;
             }
         };

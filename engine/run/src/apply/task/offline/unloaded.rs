@@ -5,7 +5,7 @@ use super::written;
 use crate::apply::context::TaskContext;
 use crate::declarations::Declaration;
 use crate::vars::HostScope;
-use language::confinement::{self, Identity};
+use language::confinement::{self, Identity, IdentityBuilder};
 use language::locks::read;
 use language::template::{Binding, Scope};
 use language::unstable::offline::{self, Cause, CauseKind, FileUse};
@@ -13,7 +13,7 @@ use plan::review::MISSING_ROLE_KIND;
 use protocol::change::Action;
 use protocol::model::text::Text;
 use protocol::value::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// Returns the declaration of content that was not loaded. Its attributes are the variables that are
@@ -36,6 +36,7 @@ pub(super) fn declare(
         return declaration;
     }
     doubt_variable_files(ctx, scope, cause);
+    declaration.role_context = (cause.kind == CauseKind::Role).then(|| context_digest(ctx, scope));
     let context = ctx.inherited;
     let passed = context
         .params
@@ -141,6 +142,31 @@ pub(super) fn doubt_variable_files(ctx: &TaskContext<'_>, scope: &HostScope, cau
         }
     }
     files.iter().for_each(|file| offline::record_file(file, FileUse::Partial(cause.clone())));
+}
+
+/// Returns a digest of what playbooks and tasks contribute to a role's input: its keywords, the values
+/// that tasks have set, and the file that each other variable comes from.
+fn context_digest(ctx: &TaskContext<'_>, scope: &HostScope) -> String {
+    let mut builder = IdentityBuilder::default();
+    for (name, nodes) in BTreeMap::from_iter(&ctx.inherited.others) {
+        builder.add_text(name);
+        nodes.iter().for_each(|node| builder.add_value(&node.raw_value()));
+    }
+    for name in scope.names().iter().filter(|name| !crate::vars::MAGIC.contains(&name.as_str())) {
+        builder.add_text(name);
+        match scope.lookup(name) {
+            Some(Binding::Value(value)) => builder.add_value(&value),
+            Some(Binding::Source(node)) => {
+                let file = node.place().source.path();
+                builder.add_text(&file.to_string_lossy());
+                if file == ctx.task.path || file == ctx.batch.instance.play.path {
+                    builder.add_value(&node.raw_value());
+                }
+            }
+            _ => {}
+        }
+    }
+    builder.finish().digest().to_owned()
 }
 
 /// Returns true if the play has a role that is missing, and so may have any handler.

@@ -19,6 +19,8 @@ use std::sync::Arc;
 
 /// The last words of other names that often hold secrets, as in `db_pass`.
 const SECRET_NAME_ENDINGS: [&str; 7] = ["apikey", "key", "pass", "passwd", "psk", "pw", "salt"];
+/// A longer list is taken for independent entries, of which only the neighbours belong together.
+const MAX_COMMAND_LINE_ITEMS: usize = 12;
 
 fn mentions_secret(text: &str) -> bool {
     let text = text.to_lowercase();
@@ -36,7 +38,18 @@ pub(super) fn without_likely_secrets(name: &str, value: &Value) -> Value {
         Value::Str(text) if mentions_secret(text) => REDACTED.into(),
         // In `[--password, x]` and `{name: password, value: x}`, the secret is another entry.
         Value::List(items) if items.iter().filter_map(Value::as_str).any(mentions_secret) => {
-            REDACTED.into()
+            if items.len() <= MAX_COMMAND_LINE_ITEMS {
+                return REDACTED.into();
+            }
+            let item = |(index, item): (usize, &Value)| {
+                let neighbours = items.iter().take(index + 2).skip(index.saturating_sub(1));
+                if neighbours.filter_map(Value::as_str).any(mentions_secret) {
+                    REDACTED.into()
+                } else {
+                    without_likely_secrets("", item)
+                }
+            };
+            Value::list(items.iter().enumerate().map(item))
         }
         Value::Map(entries)
             if entries.iter().any(|(key, item)| {
