@@ -126,7 +126,7 @@ pub fn parse(text: &str) -> Option<Version> {
 /// `engine` emulates. Returns `None` if it does not, or if it is not a valid range.
 pub fn ansible_core_mismatch(requires_ansible: Option<&str>) -> Option<String> {
     let required = requires_ansible?;
-    let supported = parse(&language::core_version::current().to_string())?;
+    let supported = parse(&language::unstable::core_version::current().to_string())?;
     let range = Range::parse(required).ok()?;
     (!range.allows(&supported, true)).then(|| {
         format!(

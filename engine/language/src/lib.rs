@@ -9,7 +9,7 @@ pub mod commands;
 mod compat;
 pub mod configuration;
 pub mod confinement;
-pub mod core_version;
+mod core_version;
 pub mod diagnostic;
 pub mod environment;
 pub mod files;
@@ -18,7 +18,7 @@ mod offline;
 pub mod plugins;
 pub mod printable;
 pub mod python;
-pub mod python_literal;
+mod python_literal;
 pub mod source;
 pub mod template;
 #[doc(hidden)]
@@ -28,5 +28,5 @@ pub mod vault;
 pub mod yaml;
 
 /// The ansible-core version whose language this crate implements, unless a project selects another
-/// in [`core_version`].
+/// with the setting `ansible_core_version`.
 pub const ANSIBLE_CORE_VERSION: &str = "2.21.5";

@@ -6,6 +6,7 @@ mod messages;
 mod modules;
 mod process;
 pub mod stand_ins;
+pub(crate) mod unknowns;
 
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
 pub use files::{add_base_dir, add_configured_dirs, base_dirs, search_path_generation};
@@ -83,25 +84,13 @@ pub type RequestHandler<'a> = dyn FnMut(PluginRequest) -> Result<Option<Value>, 
 /// An argument of a plugin.
 #[derive(Debug)]
 pub(crate) enum Argument {
-    /// Data. A dictionary may have entries that are unknown; see [`blocking_unknown`].
+    /// Data. A dictionary may have entries that are unknown; see `blocking_unknown`.
     Data(Value),
     /// A view of the variables at a key path, such as `hostvars`. The plugin requests the entries
     /// that it reads.
     View(Vec<Value>),
     /// A list with views among its items.
     List(Vec<Argument>),
-}
-
-/// Returns the label of an unknown value that keeps `value` from being given to a plugin. Unknown
-/// entries of dictionaries do not, because Python notices when they are read: the plugin's result
-/// is then unknown. It cannot notice that for a key or a list item.
-pub fn blocking_unknown(value: &Value) -> Option<&str> {
-    match value.reveal() {
-        Value::Unknown(label) => Some(label),
-        Value::List(items) => items.iter().find_map(blocking_unknown),
-        Value::Map(entries) => entries.keys().find_map(Value::first_unknown),
-        _ => None,
-    }
 }
 
 /// A user's Python plugin.

@@ -6,7 +6,7 @@
 //! `environment` assembles everything. Each module imports only those listed before it, and
 //! `before_2_19`, which has the rules of older versions of ansible-core.
 
-mod before_2_19;
+pub(crate) mod before_2_19;
 mod datetime;
 mod environment;
 mod filters;
@@ -28,7 +28,6 @@ use crate::source::{Source, SourceLocation};
 use crate::vault::Vault;
 use crate::yaml::Node;
 pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
-pub use before_2_19::fact_value;
 use environment::Environments;
 pub use plugins::missing_plugin_error;
 use protocol::model::text::Text;

@@ -1,5 +1,9 @@
 //! Items for this project's other crates. They may change in any release.
 
+pub mod core_version {
+    pub use crate::core_version::*;
+}
+
 pub mod offline {
     pub use crate::collections::bundled::*;
     pub use crate::offline::*;
@@ -7,10 +11,16 @@ pub mod offline {
     pub use crate::template::values::unreadable::{UnreadableSource, unreadable_sources_in};
 }
 
+pub mod python_literal {
+    pub use crate::python_literal::parse_or_string;
+}
+
 pub mod url_passwords {
     pub use crate::url_passwords::*;
 }
 
+pub use crate::plugins::unknowns::blocking_unknown;
+pub use crate::template::before_2_19::fact_value;
 pub use crate::template::scope::settings::user_name;
 
 /// Returns the environment variables that templates have read, with their values.

@@ -29,5 +29,5 @@ fn configured_verbosity(config: &Config) -> u8 {
 /// Returns the version that these programs print.
 fn version() -> &'static str {
     static VERSION: OnceLock<String> = OnceLock::new();
-    VERSION.get_or_init(|| format!("[core {}] engine", language::core_version::current()))
+    VERSION.get_or_init(|| format!("[core {}] engine", language::unstable::core_version::current()))
 }

@@ -206,7 +206,7 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     let mut annotations = Annotations::default();
     annotations.names_delegates = true;
     annotations.is_observed = session.observes();
-    annotations.ansible_core = language::core_version::description();
+    annotations.ansible_core = language::unstable::core_version::description();
     annotations.calls = session.take_calls();
     for group in inventory.groups.keys().filter(|group| *group != "all") {
         let mut hosts = inventory.hosts_of(group);

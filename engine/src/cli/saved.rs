@@ -388,7 +388,7 @@ pub(super) fn load_and_validate(
 
 /// Fails unless templates follow the same rules as when the plan was made.
 fn require_same_core_version(path: &Path, planned: Option<&str>) -> Result<(), Vec<Diagnostic>> {
-    let current = language::core_version::description();
+    let current = language::unstable::core_version::description();
     if planned == current.as_deref() {
         return Ok(());
     }

@@ -1,7 +1,8 @@
 //! The protocol between the engine and Python: one JSON array per line. Dictionaries are encoded as
 //! lists of pairs so that keys keep their types.
 
-use super::{ActionOperation, Argument, Kind, Plugin, PluginRequest, blocking_unknown};
+use super::unknowns::blocking_unknown;
+use super::{ActionOperation, Argument, Kind, Plugin, PluginRequest};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::Path;

@@ -3,8 +3,8 @@
 use super::scope::HostvarsScopes;
 use super::{PlayInstance, RoleInstance, VariableSources, read};
 use indexmap::IndexSet;
-use language::core_version;
 use language::template::{Binding, Scope};
+use language::unstable::core_version;
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::Path;

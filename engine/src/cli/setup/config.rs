@@ -2,8 +2,8 @@
 
 use super::config_file;
 use inventory::{GroupNames, ReadOptions, Unmatched};
-use language::core_version::{self, CoreVersion};
 use language::diagnostic::Result;
+use language::unstable::core_version::{self, CoreVersion};
 use language::vault::Vault;
 use run::vars::{FactCache, Gathering};
 use std::collections::HashMap;

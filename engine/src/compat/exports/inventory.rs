@@ -21,5 +21,5 @@ pub mod origins {
 /// Parses values in INI inventories as Python literals
 /// (<https://docs.python.org/3/reference/lexical_analysis.html#literals>), falling back to strings.
 pub mod python_literal {
-    pub use ::language::python_literal::parse_or_string;
+    pub use ::language::unstable::python_literal::parse_or_string;
 }

@@ -213,7 +213,7 @@ fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> R
         ("_ansible_debug", Value::Bool(false)),
         ("_ansible_diff", Value::Bool(true)),
         ("_ansible_verbosity", Value::Int(0)),
-        ("_ansible_version", language::core_version::current().to_string().into()),
+        ("_ansible_version", language::unstable::core_version::current().to_string().into()),
         ("_ansible_module_name", name.into()),
         ("_ansible_syslog_facility", "LOG_USER".into()),
         (

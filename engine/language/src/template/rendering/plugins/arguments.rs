@@ -1,6 +1,7 @@
 //! Converts the values that Python plugins receive.
 
-use crate::plugins::{Argument, blocking_unknown};
+use crate::plugins::Argument;
+use crate::plugins::unknowns::blocking_unknown;
 use crate::template::values::containers::List;
 use crate::template::values::convert::to_data;
 use crate::template::values::frame::{self, Frame};
