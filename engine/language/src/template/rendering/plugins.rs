@@ -346,7 +346,7 @@ fn call_through_template(
         .chain(kwargs.into_iter().map(|(name, value)| (format!("_arg_{name}"), value)))
         .collect();
     let location = SourceLocation::synthetic("a plugin's call");
-    evaluate::evaluate(&text, &location, &frame.with_variables(variables))
+    evaluate::evaluate_expression(&text, &location, &frame.with_variables(variables))
         .map_err(|diagnostic| from_diagnostic(*diagnostic))
         .and_then(|value| to_plugin_data(to_data(&value)?))
 }
