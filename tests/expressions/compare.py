@@ -11,9 +11,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-import ansible.release
 import generate
 import reference
+from ansible.release import __version__ as ansible_version
 from grammar import FAMILIES
 
 HERE = Path(__file__).resolve().parent
@@ -35,7 +35,7 @@ def engine_answers(templates: list[str], test_binary: str | None) -> list[str]:
     with tempfile.TemporaryDirectory() as directory:
         Path(directory, "templates.json").write_text(json.dumps(templates))
         command = [test_binary] if test_binary else CARGO_TEST
-        environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory, "ENGINE_ANSIBLE_CORE_VERSION": ansible.release.__version__}
+        environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory, "ENGINE_ANSIBLE_CORE_VERSION": ansible_version}
         subprocess.run([*command, "--list"], cwd=HERE, check=True, stdout=subprocess.DEVNULL)
         # The test is built now, so that the timeout only catches a template that hangs.
         timeout = STARTUP_SECONDS + len(templates) * SECONDS_PER_TEMPLATE
