@@ -129,8 +129,8 @@ fn a_change_that_check_mode_misses_is_reported() {
             "changed=found != wanted and not module.check_mode",
         );
         project.write("library/setting.py", module);
-        project.run(0, format!("plan --out plan.json {option}").trim_end());
-        let apply = project.run(code, "apply plan.json");
+        project.run(0, "plan --out plan.json");
+        let apply = project.run(code, format!("apply plan.json {option}").trim_end());
         assert!(apply.contains("although the module's check mode reported no change"), "{apply}");
         assert_eq!(project.path("later").exists(), code == 0);
     }
