@@ -326,6 +326,39 @@ impl Progress {
         });
     }
 
+    /// Updates a pending name that notified the handlers `before`, and now stands for `after`.
+    pub(crate) fn redirect_notification(
+        &self,
+        host: &str,
+        name: &str,
+        before: &[usize],
+        after: &[usize],
+    ) {
+        self.with_host(host, |h| {
+            let Some(pending) = h.pending.get_mut(name) else { return };
+            let is_certain = pending.iter().any(|old| !h.may_not_be_notified.contains(old));
+            let timer = pending.iter().find_map(|old| h.rollback_timers.get(old)).cloned();
+            let key = pending.iter().find_map(|old| h.notifier_keys.get(old)).cloned();
+            for &added in after.iter().filter(|handler| !before.contains(handler)) {
+                pending.insert(added);
+                h.names_by_handler.entry(added).or_default().insert(name.to_owned());
+                if h.notified.insert(added) && !is_certain {
+                    h.may_not_be_notified.insert(added);
+                }
+                h.rollback_timers.extend(timer.clone().map(|timer| (added, timer)));
+                h.notifier_keys.extend(key.clone().map(|key| (added, key)));
+            }
+            for overridden in before.iter().filter(|handler| !after.contains(handler)) {
+                pending.remove(overridden);
+                let names = h.names_by_handler.entry(*overridden).or_default();
+                if names.remove(name) && names.is_empty() {
+                    h.notified.remove(overridden);
+                    h.may_not_be_notified.remove(overridden);
+                }
+            }
+        });
+    }
+
     pub(crate) fn is_notification_uncertain(&self, host: &str, handler: usize) -> bool {
         self.with_host(host, |h| h.may_not_be_notified.contains(&handler))
     }

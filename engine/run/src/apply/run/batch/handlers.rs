@@ -7,6 +7,7 @@ use crate::graph::{Context, Step};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
+use std::collections::BTreeSet;
 
 impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
@@ -74,15 +75,31 @@ impl Batch {
         }
     }
 
-    /// Adds the handlers of an included role.
+    /// Adds the handlers of an included role. As in Ansible, they also answer earlier notifications
+    /// that are still pending.
     pub(crate) fn add_handlers(
         &self,
         run: &Run,
         items: &[(playbook::Item, Context)],
     ) -> Result<()> {
         let handlers = run.compiler.compile_handlers(&run.fleet, &self.instance, items, 0)?;
-        lock(&self.handlers)
-            .add_included(handlers, &|step| self.render_handler_name(run, step, false));
+        if handlers.is_empty() {
+            return Ok(());
+        }
+        let hosts = &self.instance.batch;
+        let names: BTreeSet<String> =
+            hosts.iter().flat_map(|host| run.progress.pending_notifications(host)).collect();
+        let render_name = |step: &Step| self.render_handler_name(run, step, false);
+        let notified = || -> Vec<Vec<usize>> {
+            names.iter().map(|name| lock(&self.handlers).notified_by(name, &render_name)).collect()
+        };
+        let before = notified();
+        lock(&self.handlers).add_included(handlers, &render_name);
+        for (name, (before, after)) in names.iter().zip(before.iter().zip(notified())) {
+            for host in hosts.iter().filter(|_| *before != after) {
+                run.progress.redirect_notification(host, name, before, &after);
+            }
+        }
         Ok(())
     }
 
