@@ -167,6 +167,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         for item in &settings {
             converge_zone_setting(args, &cli, item, host)?;
+            for part in parts_to_close(args, &cli, item, host)? {
+                converge_zone_setting(args, &cli, &part, host)?;
+            }
         }
         if is_permanent {
             converge_zone(args, &cli, &settings, host)?;
@@ -307,6 +310,42 @@ fn converge_zone_setting(
         command.argv.push(format!("--timeout={}", args.timeout));
     }
     host.converge_setting(setting, &wanted, observe, |_| vec![command]).map(|_| ())
+}
+
+/// Returns the open parts of a port range that the task closes. firewalld reports a range as not
+/// enabled unless all its ports are open.
+fn parts_to_close(
+    args: &Args,
+    cli: &FirewallCli<'_>,
+    setting: &ZoneSetting,
+    host: &mut Host,
+) -> Result<Vec<ZoneSetting>, ModuleError> {
+    let range = setting.value.as_deref().and_then(|value| OpenPorts::parse(value, None).ok());
+    let closes_ports = setting.kind == "port" && args.state == State::Disabled;
+    let Some(range) = range.filter(|range| closes_ports && range.first < range.last) else {
+        return Ok(Vec::new());
+    };
+    let output = host.query(&cli.command(&["--list-ports".to_owned()]))?;
+    // An earlier task of the plan may create the zone.
+    let output =
+        host.require_answer_or_none(output, "cannot list firewalld's ports", |output| {
+            output.code == INVALID_ZONE
+        })?;
+    let parts = overlaps(&range, &output.stdout_text()).into_iter();
+    Ok(parts.map(|part| ZoneSetting { kind: "port", value: Some(part), inverted: false }).collect())
+}
+
+/// Returns the ports of `listing` that are in `range`, unless they make up the whole range.
+fn overlaps(range: &OpenPorts, listing: &str) -> Vec<String> {
+    let open = listing.split_whitespace().filter_map(|ports| OpenPorts::parse(ports, None).ok());
+    open.filter(|open| open.protocol == range.protocol)
+        .map(|open| (open.first.max(range.first), open.last.min(range.last)))
+        .filter(|&(first, last)| first <= last && (first, last) != (range.first, range.last))
+        .map(|(first, last)| {
+            let end = if first == last { String::new() } else { format!("-{last}") };
+            format!("{first}{end}/{}", range.protocol)
+        })
+        .collect()
 }
 
 /// Returns the zone that an interface is in, or would be in after the earlier tasks of a plan.
@@ -483,6 +522,14 @@ mod tests {
 
     fn args(json: serde_json::Value) -> Args {
         Args::parse("firewalld", Value::from_json(&json).as_map().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn the_open_parts_of_a_range_are_found() {
+        let range = OpenPorts::parse("100-200/tcp", None).unwrap();
+        let listing = "22/tcp 90-110/tcp 150/tcp 160/udp 200-300/tcp\n";
+        assert_eq!(overlaps(&range, listing), ["100-110/tcp", "150/tcp", "200/tcp"]);
+        assert_eq!(overlaps(&range, "1-999/tcp"), [""; 0]);
     }
 
     #[test]
