@@ -9,6 +9,7 @@ use crate::standard::{self, Contender};
 use ::tests::program::binary_path;
 use ::tests::{Failure, Hosts, inventories};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 const BUILD_NAMES: [&str; 2] = ["earlier", "now"];
@@ -58,12 +59,23 @@ fn measure_applies(programs: &[PathBuf; 2], rounds: usize) -> Result<Vec<Row>, F
 
 fn measure_plans(programs: &[PathBuf; 2], rounds: usize) -> Result<Row, Failure> {
     let directory = tempfile::tempdir()?;
-    scale::write_default_playbook(directory.path())?;
-    inventories::write(directory.path(), FLEET_HOSTS)?;
-    fleet::listen(&directory.path().join("fleet"))?;
+    let projects = BUILD_NAMES.map(|name| directory.path().join(name));
+    for (program, project) in programs.iter().zip(&projects) {
+        std::fs::create_dir(project)?;
+        scale::write_default_playbook(project)?;
+        inventories::write(project, FLEET_HOSTS)?;
+        fleet::listen_as(&project.join("fleet"), version_of(program)?)?;
+    }
     let plan =
-        |which: usize| scale::time_plan(&programs[which], directory.path()).map(<[f64; 2]>::from);
+        |which: usize| scale::time_plan(&programs[which], &projects[which]).map(<[f64; 2]>::from);
     Ok(run_pairs(&format!("plan for {FLEET_HOSTS} hosts"), rounds * 2, plan)?.row("memory"))
+}
+
+fn version_of(program: &Path) -> Result<String, Failure> {
+    let output = Command::new(program).arg("--version").output()?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let version = text.split_whitespace().nth(1).map(str::to_owned);
+    Ok(version.ok_or_else(|| format!("{} prints no version", program.display()))?)
 }
 
 /// Measurements of the earlier and the current build for each pair of runs: seconds and a second

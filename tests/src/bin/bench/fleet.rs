@@ -18,9 +18,14 @@ pub(super) const OUTDATED_PATH_PART: &str = "/r0/";
 
 /// Simulates hosts on a socket, in a background thread, until the process exits.
 pub(super) fn listen(path: &Path) -> Result<(), Failure> {
-    serve(path, |stream| {
+    listen_as(path, messages::VERSION.to_owned())
+}
+
+/// Like `listen`, for another release. A controller accepts only agents of its own version.
+pub(super) fn listen_as(path: &Path, version: String) -> Result<(), Failure> {
+    serve(path, move |stream| {
         let (input, output) = stream.into_split();
-        simulate_host(input, output)
+        simulate_host(input, output, version.clone())
     })
 }
 
@@ -51,10 +56,12 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
 async fn simulate_host(
     input: impl AsyncRead + Unpin,
     mut output: impl AsyncWrite + Unpin,
+    version: String,
 ) -> io::Result<()> {
     let mut input = BufReader::new(input);
-    let hello = FromAgent::Hello(Hello::new("root".into(), "elsewhere".into()));
-    output.write_all(&messages::encode(&hello)?).await?;
+    let mut hello = Hello::new("root".into(), "elsewhere".into());
+    hello.version = version;
+    output.write_all(&messages::encode(&FromAgent::Hello(hello))?).await?;
     let (mut frame, begin) = (Vec::new(), messages::encode(&ToAgent::Begin)?);
     let mut is_released = None;
     loop {
