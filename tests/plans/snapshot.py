@@ -18,7 +18,7 @@ IGNORED = re.compile(
     "/proc|/sys|/dev|/run|/tmp|/var/tmp|/var/log|/var/cache"
     "|/var/lib/apt/(lists|periodic)|/var/lib/dpkg/lock(-frontend)?|/var/lib/sudo"
     "|/var/lib/systemd/(timers|timesync|random-seed)|/.*/__pycache__"
-    f"|{WORK_DIR}|/var/lib/engine|(/root|/home/[^/]+)/(.cache/engine|.local/state/engine|.ansible)"
+    f"|{WORK_DIR}|/var/lib/engine|(/root|/home/[^/]+)/(.cache/engine|.local/state/engine|.ansible|.sudo_as_admin_successful)"
     ")(/|$)"
 )
 # engine creates these directories for its own files.
