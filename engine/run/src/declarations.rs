@@ -54,7 +54,7 @@ pub(crate) struct Declaration {
     pub(crate) resource: ResourceId,
     /// True if the task affects only a part or an aspect of the resource.
     pub(crate) is_partial: bool,
-    /// True if the resource's name has an unknown part.
+    /// True if the resource's name or machine has an unknown part.
     pub(crate) has_unknown_name: bool,
     /// For a missing role, a digest of its inputs that are not among its attributes.
     #[serde(skip)]

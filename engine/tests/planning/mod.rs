@@ -15,6 +15,7 @@ mod prediction;
 mod python_modules;
 mod redaction;
 mod refusals;
+mod requests;
 mod reviewed;
 mod rules;
 mod saved_plans;

@@ -151,6 +151,24 @@ fn a_module_without_check_mode_is_not_started() {
 }
 
 #[test]
+fn a_module_that_will_run_shows_its_public_arguments() {
+    let project = project(
+        "
+    - command: mkdir new
+    - setting: {path: new/colour, value: hunter2}
+    - {setting: {path: new/private, value: hunter2}, no_log: true}",
+    );
+    let plan = project.run(0, "plan --out plan.json");
+    assert!(plan.contains("! module setting  (will run)  path new/colour"), "{plan}");
+    let saved = project.lines("plan.json").concat();
+    for hidden in ["hunter2", "new/private"] {
+        assert!(!plan.contains(hidden) && !saved.contains(hidden), "{plan}\n{saved}");
+    }
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("new/colour"), ["hunter2"]);
+}
+
+#[test]
 fn drift_repeats_modules_unless_they_may_have_secrets() {
     let project = project(
         "

@@ -89,6 +89,9 @@ pub struct ModuleTraits {
     /// It writes a systemd unit's file, may start the unit, and removes both with `state: absent`.
     #[doc(hidden)]
     pub defines_systemd_unit: bool,
+    /// It sends an HTTP request. Although it reports no change, the request may change anything.
+    #[doc(hidden)]
+    pub sends_http_request: bool,
     /// It sets variables of the user's choice, which later plays see.
     #[doc(hidden)]
     pub sets_variables: bool,
@@ -165,6 +168,7 @@ impl ModuleTraits {
         writes_controller_files: false,
         writes_unnamed_files: false,
         defines_systemd_unit: false,
+        sends_http_request: false,
         sets_variables: false,
         original_is_action: false,
         action_arguments: &[],

@@ -115,6 +115,12 @@ impl TaskReview {
         self.vintage == Vintage::Legacy
     }
 
+    /// Returns false for a plan of an earlier release, which recorded no calls.
+    #[doc(hidden)]
+    pub fn has_calls(&self) -> bool {
+        self.vintage == Vintage::Current
+    }
+
     /// Returns true if the plan lists an external module with the arguments that `call` has in its
     /// field `ARGUMENTS_FIELD`. Arguments are compared by their fingerprint (`seal`).
     pub fn lists_external_module(&self, call: &PlannedChange) -> bool {

@@ -8,7 +8,7 @@ use terminal::escape;
 use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;
 
-const HEADING: &str = "Also runs, without reporting a change (`changed_when`)";
+const HEADING: &str = "Also runs, without reporting a change";
 const SKIPPED_HEADING: &str = "Skipped, unless an earlier step changes what its condition reads";
 
 /// Returns the headings that have entries, with those entries.

@@ -23,7 +23,7 @@ use crate::apply::module::request::throttle_semaphore;
 use crate::apply::module::rules::refuse_without_plan;
 use crate::apply::module::target::with_delegated_vars;
 use crate::apply::module::{
-    background, external, placeholder, run_module, run_with_content, subject,
+    background, external, http, placeholder, run_module, run_with_content, subject,
     unknown_arguments_result,
 };
 use crate::apply::outcome::action_result::ActionResult;
@@ -31,6 +31,7 @@ use crate::apply::outcome::output_limit::limit_output_lines;
 use crate::apply::run::redaction::{Redactor, with_secrets_marked};
 use crate::vars::HostScope;
 use language::diagnostic::{Kind, Result};
+use plan::event::Status;
 use playbook::{library, short_name};
 use protocol::value::Map;
 use std::sync::Arc;
@@ -67,7 +68,9 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let may_be_unknown = !ctx.run.mode.is_apply() || !ctx.run.options.targets.is_empty();
     let original::Selection { original, warnings } =
         original::select(ctx, scope, &module_name, &args).await?;
-    let may_change_host = subject::module_may_change_host(name) || original.is_some();
+    let is_http_write = original.is_none() && http::is_write(name, &args);
+    let may_change_host =
+        subject::module_may_change_host(name) || original.is_some() || is_http_write;
     let args_to_show = (may_be_unknown && may_change_host).then(|| args.clone());
     if may_change_host {
         ctx.begin_call(scope, name, &args);
@@ -101,6 +104,13 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     };
     original::report(ctx, warnings);
     if let Some(args) = args_to_show {
+        // A plan sends a request with `check_mode: false`, and one that only saves the response.
+        if is_http_write
+            && ctx.run.mode.predicts_apply()
+            && result.as_ref().is_ok_and(|result| result.status != Status::Unknown)
+        {
+            calls::list_repeated_request(placeholder::change(ctx, scope, name, &args));
+        }
         result = result.map(|result| placeholder::add_if_unknown(ctx, scope, name, &args, result));
     }
     // Needed here too, because `async_status` forwards a module's result, which may hold secrets.

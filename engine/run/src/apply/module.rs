@@ -7,6 +7,7 @@ pub(crate) mod check_mode;
 pub(crate) mod controller_files;
 pub(crate) mod environment;
 pub(crate) mod external;
+pub(crate) mod http;
 pub(crate) mod journal;
 pub(crate) mod placeholder;
 pub(crate) mod python_choice;
@@ -182,6 +183,11 @@ pub(crate) async fn run_with_content(
     if traits.plan_has_side_effects && must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
+    if traits.sends_http_request
+        && let Some(refusal) = Box::pin(http::refuse_unreviewed(ctx, scope, &args)).await?
+    {
+        return Ok(refusal);
+    }
     let job = background::async_settings(ctx, scope)?;
     if let Some(async_options) =
         job.filter(|_| ctx.run.mode.is_apply() && ctx.targeted_resources().is_none())
@@ -190,8 +196,8 @@ pub(crate) async fn run_with_content(
     }
     // `creates` and `removes` depend only on files, so even a plan can determine whether the
     // command would run.
-    let has_file_condition =
-        traits.runs_command && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
+    let has_file_condition = (traits.runs_command || traits.takes_command_line)
+        && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
     // External modules report their own secret arguments.
     let invocation = (includes_invocation(ctx, scope) && !traits.runs_external_module)
         .then(|| invocation::invocation(definition, &args));

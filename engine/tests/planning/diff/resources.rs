@@ -150,3 +150,15 @@ fn every_command_warns_once_about_an_unknown_kind() {
         assert_eq!(count, 1, "{command}: {output}");
     }
 }
+
+#[test]
+fn a_request_that_may_change_something_is_a_change() {
+    let site = playbook("\n    - uri: {url: 'http://api/old', method: GET, body: hunter2}");
+    let project = repository(&[("site.yaml", &site)]);
+    edit(&project, "site.yaml", "old", "users");
+    assert!(project.run(0, DIFF).contains("no changes"));
+    edit(&project, "site.yaml", "GET", "DELETE");
+    let output = project.run(0, DIFF);
+    assert!(output.contains("! uri DELETE http://api/users"), "{output}");
+    assert!(!output.contains("hunter2"), "{output}");
+}

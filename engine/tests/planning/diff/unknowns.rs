@@ -187,3 +187,20 @@ fn a_hidden_value_that_changes_had_a_value_before() {
     let output = project.run(0, DIFF);
     assert!(output.contains("comment (sensitive) -> (changed)"), "{output}");
 }
+
+#[test]
+fn a_task_whose_unknown_target_may_differ_is_one_unknown_change() {
+    for target in ["path: '{{ found.stdout }}'}", "path: /srv}, delegate_to: '{{ found.stdout }}'"]
+    {
+        let site = playbook(&format!(
+            "
+    - {{command: find old, register: found}}
+    - {{file: {{state: directory, owner: ann, {target}}}"
+        ));
+        let project = repository(&[("site.yaml", &site)]);
+        edit(&project, "site.yaml", "find old", "find new");
+        let output = project.run(0, DIFF);
+        assert!(output.contains("? ~ directory"), "{output}");
+        assert!(!output.contains("No longer declared") && !output.contains("ann"), "{output}");
+    }
+}

@@ -79,6 +79,8 @@ pub fn check<'a>(planned: &'a ResourceChange, actual: &'a ResourceChange) -> Ver
                 Reason::NewValue(expected)
             }
             Some(expected) => compare_attribute(actual.resource.kind(), expected, attribute)?,
+            // Plans of earlier releases show no argument, but have the fingerprint of all of them.
+            None if actual.resource.kind() == Kind::Module => return None,
             // A new resource has attributes that no task declares.
             None if planned.is_unknown_before()
                 && actual.action == Action::Create

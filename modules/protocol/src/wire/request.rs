@@ -119,8 +119,8 @@ pub struct Request {
     /// not journalled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Box<JournalStep>>,
-    /// True if an earlier step of a resumed run has changed something. The results of probes that
-    /// the interrupted run had sent ahead are outdated then.
+    /// True if probes that an interrupted run had sent ahead must be repeated, because that run may
+    /// have discarded their results.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub are_probes_outdated: bool,
 }

@@ -109,6 +109,8 @@ contract::module! {
         plan_has_side_effects,
         reads_controller_files,
         runs_partly_on_controller,
+        sends_http_request,
+        withheld_arguments = &["body", "headers"],
     ],
     doc: "Sends an HTTP request and returns the response. Read-only requests are also sent during \
           a plan.",

@@ -17,6 +17,7 @@ use modules::registry;
 use plan::compare::ARGUMENTS_FIELD;
 use playbook::library::originals::Original;
 use protocol::change::{Change, Field};
+use protocol::model::kind::Kind;
 use protocol::unstable::withheld::withhold_field;
 use protocol::value::{Map, Value};
 pub(super) use selection::{Selection, report, select};
@@ -56,6 +57,10 @@ pub(super) async fn run(
 /// Hides an original's diff unless the task has `diff: true`. Unlike a built-in module, it includes
 /// private files and credentials.
 fn withhold_diff(change: &mut Change) {
+    // A module that reported nothing is listed with its public arguments.
+    if Kind::of(&change.kind) == Kind::Module {
+        return;
+    }
     let is_diff = |field: &Field| field.name != ARGUMENTS_FIELD;
     change.fields.retain(|field| !is_diff(field) || field.before.truthy() || field.after.truthy());
     change.fields.iter_mut().filter(|field| is_diff(field)).for_each(withhold_field);

@@ -4,7 +4,7 @@
 use super::TaskContext;
 use crate::apply::module::target::become_user_name;
 use crate::apply::outcome::no_log::hide_change;
-use crate::apply::outcome::{PlannedCall, TaskOutcome};
+use crate::apply::outcome::{PlannedCall, TaskOutcome, UnreportedChange};
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::diagnostic::Kind as ErrorKind;
@@ -31,6 +31,8 @@ struct Tracked {
     environment: Vec<Value>,
     /// True if the plan shows the call's arguments instead of changes.
     shows_arguments: bool,
+    /// A request that the plan itself has sent, and that the apply sends again.
+    repeated_request: Option<Change>,
     /// Names the task while it is planned as if it ran.
     conditional_task: Option<String>,
 }
@@ -84,6 +86,11 @@ pub(crate) fn show_arguments() {
     with_tracked(|tracked| tracked.shows_arguments = true);
 }
 
+/// Lists a request that the plan has sent among the task's unreported actions.
+pub(crate) fn list_repeated_request(request: Change) {
+    with_tracked(|tracked| tracked.repeated_request = Some(request));
+}
+
 /// Returns the description of the current task if it is planned as if it ran.
 pub(crate) fn conditional_task() -> Option<String> {
     with_tracked(|tracked| tracked.conditional_task.clone()).flatten()
@@ -100,8 +107,12 @@ impl TaskContext<'_> {
         let tracked = RefCell::new(Tracked { conditional_task, ..Tracked::default() });
         let mut work = pin!(TRACKED.scope(tracked, work));
         let mut outcome = work.as_mut().await;
-        let Tracked { call, shows_arguments, .. } =
+        let Tracked { call, shows_arguments, repeated_request, .. } =
             work.take_value().map(RefCell::into_inner).unwrap_or_default();
+        if let Some(change) = repeated_request {
+            let delegate = outcome.delegate.clone();
+            outcome.unreported.push(UnreportedChange { change, unknown: true, delegate });
+        }
         if let Some(call) = call.filter(|_| self.call_log().is_some()) {
             let has_effects = !outcome.changes.is_empty() || !outcome.unreported.is_empty();
             let delegate = outcome.delegate.clone();
@@ -122,11 +133,13 @@ impl TaskContext<'_> {
         controller_actions::traits(short_name(&self.task.action.module)).runs_command
     }
 
-    /// Returns true if the task runs a program of the user's choice: a command, a script or a module
-    /// that is not built in.
+    /// Returns true if the task runs a program of the user's choice: a command, a script, a module
+    /// that is not built in, or whatever answers an HTTP request.
     pub(crate) fn runs_program(&self) -> bool {
         let module = short_name(&self.task.action.module);
-        controller_actions::traits(module).takes_command_line
+        let traits = controller_actions::traits(module);
+        traits.takes_command_line
+            || traits.sends_http_request
             || !is_built_in(module)
             || is_original()
     }

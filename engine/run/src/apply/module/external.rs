@@ -2,7 +2,7 @@
 //! run there.
 
 use super::check_mode::applies_all_changes;
-use super::run_module;
+use super::{placeholder, run_module};
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
@@ -17,6 +17,7 @@ use plan::compare::ARGUMENTS_FIELD;
 use plan::event::{Changed, Status};
 use playbook::library;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind as ResourceKind;
 use protocol::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
@@ -123,6 +124,11 @@ pub(crate) async fn run(
     path: &Path,
     args: Map,
 ) -> Result<ActionResult> {
+    let shown_arguments = if ctx.run.mode.predicts_apply() {
+        placeholder::public_arguments(ctx, scope, &args)
+    } else {
+        Vec::new()
+    };
     let (call, core) = build_call(ctx, scope, name, path, args)?;
     let planned_call = ctx.run.mode.predicts_apply().then(|| self::call_as_change(&call));
     let mut result = run_module(ctx, scope, "foreign", call).await?;
@@ -145,10 +151,12 @@ pub(crate) async fn run(
             *check_mode = Value::Bool(false);
             mark_depends_on_check_mode();
         }
-        result
-            .changes
-            .iter_mut()
-            .for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
+        for change in &mut result.changes {
+            if ResourceKind::of(&change.kind) == ResourceKind::Module {
+                change.fields.extend(shown_arguments.iter().cloned());
+            }
+            change.fields.extend(planned_call.fields.iter().cloned());
+        }
     }
     // A message that quotes an `ansible…` name probably reports a failed Python import.
     if core == Some(CoreLibrary::BuiltInShims)

@@ -1,6 +1,7 @@
 //! The entry that a plan shows for a task whose changes it cannot predict: the module, its subject
 //! and its other arguments.
 
+use super::http;
 use super::subject::{self, only_subject_argument, unrendered_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::ActionResult;
@@ -16,6 +17,7 @@ use protocol::model::kind::Kind;
 use protocol::model::text::{NOT_SHOWN, Text};
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
+use std::sync::Arc;
 
 /// The text arguments that are shown for a module that is not built in. Any other may be secret.
 const PUBLIC_ARGUMENTS: [&str; 9] =
@@ -54,8 +56,7 @@ pub(crate) fn add_if_unknown(
 /// that it shows.
 pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
     calls::show_arguments();
-    let mut redactors = vec![Redactor::for_task(args, &[], ctx.run.templates.vault()).into()];
-    redactors.extend(ctx.run.host_secrets.result_redactor(ctx.host));
+    let redactors = redactors(ctx, args);
     // Returns the known text of an unknown argument, unless it must not be stored.
     let known_text = |name: &str, value: &Value| {
         let node = unrendered_argument(ctx, name).filter(|_| {
@@ -78,6 +79,8 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
     };
     let subject_argument = only_subject_argument(args);
     let subject = command_line(&subject_argument).unwrap_or_else(|| subject::of(ctx, scope, args));
+    let is_request = modules::registry::traits(module).sends_http_request;
+    let subject = if is_request { http::label(args, &subject) } else { subject };
     let mut change = Change::new(Action::Run, module, subject);
     for (name, value) in args {
         let name = name.to_string();
@@ -92,23 +95,52 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
                 field.name = "entry".into();
             }
             field.after = "absent".into();
-        } else if name.starts_with('_') || scope.hidden && !is_public_argument(module, &name, value)
+        } else if name.starts_with('_')
+            || is_request && name == "method" && value.first_unknown().is_none()
+            || scope.hidden && !is_public_argument(module, &name, value)
         {
             continue;
         } else if is_withheld(ctx, scope, module, args, &name, value) {
             field.after = NOT_SHOWN.into();
         } else if let Some(text) = known_text(&name, value) {
             (field.after, field.partial) = (text.into(), Some(PartialContent::Gaps));
-        } else if let (Value::Int(bits), "mode" | "directory_mode") = (value, name.as_str()) {
-            // YAML has read `0400` as a number.
-            field.after = format!("{bits:04o}").into();
         } else {
-            field.after = without_secret_entries(value);
+            field.after = shown_value(&name, value);
         }
         change.fields.push(field);
     }
     redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
     change
+}
+
+/// Returns the arguments that a plan shows for a call of a module that is not built in.
+pub(super) fn public_arguments(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<Field> {
+    if scope.hidden {
+        return Vec::new();
+    }
+    let mut change = Change::new(Action::Run, "module", "");
+    for (name, value) in args {
+        let name = name.to_string();
+        if PUBLIC_ARGUMENTS.contains(&name.as_str()) && !matches!(value, Value::Null) {
+            change = change.field(&name, Value::Null, shown_value(&name, value));
+        }
+    }
+    redactors(ctx, args).iter().for_each(|redactor| redactor.redact_change(&mut change));
+    change.fields
+}
+
+fn redactors(ctx: &TaskContext<'_>, args: &Map) -> Vec<Arc<Redactor>> {
+    let mut redactors = vec![Redactor::for_task(args, &[], ctx.run.templates.vault()).into()];
+    redactors.extend(ctx.run.host_secrets.result_redactor(ctx.host));
+    redactors
+}
+
+fn shown_value(name: &str, value: &Value) -> Value {
+    match (value, name) {
+        // YAML has read `0400` as a number.
+        (Value::Int(bits), "mode" | "directory_mode") => format!("{bits:04o}").into(),
+        _ => without_secret_entries(value),
+    }
 }
 
 /// Returns `argv` as a command line, unless a word is unknown or secret.

@@ -405,6 +405,11 @@ fn request_reviewer<'a>(
     Some(reviewer)
 }
 
+/// Returns the error of a task that was prepared speculatively, and must be prepared again.
+pub(super) fn too_early_error() -> Box<Diagnostic> {
+    Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished"))
+}
+
 /// Sends the request as soon as allowed, and accepts the response once all earlier steps have
 /// finished.
 async fn send_in_order(
@@ -413,8 +418,6 @@ async fn send_in_order(
     target: &Target,
     mut request: Box<Request>,
 ) -> Result<Completion> {
-    let too_early_error =
-        || Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished"));
     if let Some(guard) = request.rollback_timer.clone().filter(|_| request.is_live()) {
         if !ctx.start().await {
             return Err(too_early_error());

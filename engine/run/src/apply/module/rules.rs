@@ -1,7 +1,7 @@
 //! Applies a run's restrictions to one task.
 
 use super::check_mode::may_change_host;
-use super::subject::module_may_change_host;
+use super::subject::module_may_have_effects;
 use super::target::delegate_host;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
@@ -16,10 +16,7 @@ use protocol::wire::Request;
 
 /// Returns true if a host with `engine_require_plan` runs this module only as part of a plan.
 pub(crate) fn needs_plan(module: &str) -> bool {
-    // Plans treat `uri` as a query, but its request may change anything.
-    module == "uri"
-        || module_may_change_host(module)
-            && !controller_actions::has_trait(module, Trait::GathersFacts)
+    module_may_have_effects(module) && !controller_actions::has_trait(module, Trait::GathersFacts)
 }
 
 /// Returns the failure of a task that would change a host that requires a plan, in a run without

@@ -57,3 +57,8 @@ pub(crate) fn module_may_change_host(module: &str) -> bool {
     !modules::registry::is_read_only(module)
         && !controller_actions::has_trait(module, Trait::ChangesNoHost)
 }
+
+/// Returns true if tasks that use this module may change a host or, with a request, anything else.
+pub(crate) fn module_may_have_effects(module: &str) -> bool {
+    module_may_change_host(module) || modules::registry::traits(module).sends_http_request
+}

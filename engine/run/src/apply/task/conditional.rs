@@ -7,7 +7,7 @@ use crate::apply::action::{add_host, run_action};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::arguments::{content, render_known_arguments};
 use crate::apply::module::target::changed_delegate;
-use crate::apply::module::{mark_changes_unknown, placeholder, subject};
+use crate::apply::module::{http, mark_changes_unknown, placeholder, subject};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;
@@ -46,6 +46,9 @@ impl TaskContext<'_> {
             if affects_later_tasks {
                 without_executing(|| add_host::record_if_conditional(self, scope, module));
             }
+            if self.may_send_http_write(scope, module) {
+                return self.with_arguments(scope, outcome).0;
+            }
             if !subject::module_may_change_host(module) {
                 return outcome;
             }
@@ -75,6 +78,11 @@ impl TaskContext<'_> {
             return Ok(LoopItems::Unknown(cause.to_string()));
         }
         Err(error)
+    }
+
+    fn may_send_http_write(&self, scope: &HostScope, module: &str) -> bool {
+        modules::registry::traits(module).sends_http_request
+            && http::is_write(module, &without_executing(|| render_known_arguments(self, scope)))
     }
 
     /// Returns an unknown outcome with the variables that the task may set.
@@ -156,12 +164,13 @@ impl TaskContext<'_> {
         scope: &HostScope,
         outcome: TaskOutcome,
     ) -> TaskOutcome {
+        let module = short_name(&self.task.action.module);
         let is_unexplained = self.run.mode.is_plan()
             && outcome.status == Status::Unknown
             && outcome.is_certain_to_run
             && outcome.changes.is_empty()
             && outcome.unreported.is_empty()
-            && subject::module_may_change_host(short_name(&self.task.action.module));
+            && (subject::module_may_change_host(module) || self.may_send_http_write(scope, module));
         if is_unexplained { self.with_arguments(scope, outcome).0 } else { outcome }
     }
 }

@@ -2,7 +2,7 @@
 //! them.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::subject::module_may_change_host;
+use crate::apply::module::subject::module_may_have_effects;
 use crate::apply::outcome::TaskOutcome;
 use plan::event::{Changed, Status};
 use playbook::{controller_actions, short_name};
@@ -21,7 +21,7 @@ pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcom
         return;
     }
     let module = short_name(&ctx.task.action.module);
-    let is_opaque = outcome.changes.is_empty() && module_may_change_host(module)
+    let is_opaque = outcome.changes.is_empty() && module_may_have_effects(module)
         || controller_actions::traits(module).writes_controller_files;
     let reason = if outcome.changes.iter().any(|change| change.action == Action::Run) {
         "commands and external modules cannot be undone"
@@ -51,7 +51,7 @@ fn record_handler(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
             || outcome.changes.iter().any(|change| change.action == Action::Run)
             || outcome.changed == Changed::Yes
                 && !traits.owns_files
-                && module_may_change_host(module));
+                && module_may_have_effects(module));
     let notifications = names.into_iter().flatten().map(to_pending).collect();
     ctx.run.records.ledger_usage.record_handler(ctx.host, notifications, is_unrepeatable);
 }

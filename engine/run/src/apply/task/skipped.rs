@@ -3,9 +3,9 @@
 
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::arguments::{content, render_arguments, render_known_arguments};
-use crate::apply::module::placeholder;
-use crate::apply::module::subject::module_may_change_host;
+use crate::apply::module::subject::module_may_have_effects;
 use crate::apply::module::target::changed_delegate;
+use crate::apply::module::{http, placeholder};
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::redaction::with_secrets_marked;
 use crate::vars::HostScope;
@@ -25,7 +25,7 @@ impl TaskContext<'_> {
         let items = outcome.value.get("results").and_then(Value::as_list).unwrap_or_default();
         let has_skipped = outcome.status == Status::Skipped
             || items.iter().any(|item| item.get("skipped").is_some());
-        if !has_skipped || !module_may_change_host(module) || !log.grants_declared_state(self.host)
+        if !has_skipped || !module_may_have_effects(module) || !log.grants_declared_state(self.host)
         {
             return;
         }
@@ -93,6 +93,9 @@ impl TaskContext<'_> {
             render_arguments(self, scope)
         };
         let Ok(args) = args else { return };
+        if modules::registry::is_read_only(module) && !http::is_write(module, &args) {
+            return;
+        }
         let mut args = with_secrets_marked(module, args, scope.hidden);
         self.run.host_secrets.mark_known_secrets(self.host, &mut args);
         self.begin_call(scope, module, &args);

@@ -131,6 +131,16 @@ fn pair_unknown_names(differences: &mut [Difference], removed: &mut Vec<Rc<Decla
         let Some(difference) = successor else { return true };
         difference.is_added_or_removed = false;
         difference.has_unknown_values = true;
+        if difference.certainty == Certainty::Known {
+            difference.certainty = Certainty::Unknown("may run on another machine".into());
+        }
+        let is_unchanged = |name: &str| {
+            let mut new = difference.declaration.attributes.iter().filter(|new| new.name == name);
+            new.any(|new| {
+                old.attributes.iter().any(|old| old.name == name && old.has_same_value(new))
+            })
+        };
+        difference.change.fields.retain(|field| !is_unchanged(&field.name));
         if difference.change.action == Action::Create {
             difference.change.action = Action::Update;
         }

@@ -236,7 +236,7 @@ kinds! {
         .class(Class::Event)
         .through(Mechanism::Command);
     Query("query", &["module arguments"]).class(Class::Event);
-    Module("module", &["module arguments"]).class(Class::Event);
+    Module("module", &["module arguments"]).open().class(Class::Event);
     Action("action", &["module arguments"]).class(Class::Event);
     Task("task", &[]).class(Class::Event);
     Handler("handler", &[]).class(Class::Event);

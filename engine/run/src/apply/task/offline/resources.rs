@@ -10,12 +10,13 @@ use super::attributes::{self, RenderedArgument};
 use super::{content, redacted_message};
 use crate::apply::action::recording::reports_facts;
 use crate::apply::context::TaskContext;
+use crate::apply::module::http;
 use crate::apply::module::subject::only_subject_argument;
 use crate::apply::module::target::{changed_delegate, delegate_host};
 use crate::apply::outcome::no_log::is_public_argument;
 use crate::declarations::{BECOME_USER, Category, Declaration, describe_unknown_inputs};
 use crate::vars::HostScope;
-use language::diagnostic::Diagnostic;
+use language::diagnostic::{Diagnostic, Kind as ErrorKind};
 use language::files::planned;
 use language::template::{Binding, OMIT, Scope};
 use language::yaml::Node;
@@ -69,9 +70,14 @@ pub(super) fn declare(
             Err(unknown) => RenderedArgument::new("content", unknown),
         });
     }
+    let request = http::is_write(module, &args).then(|| args.clone());
     let arguments = attributes::normalize(ctx, scope, module, args);
     let mut task =
         DeclarationBuilder { ctx, scope, module, arguments, error, declarations: Vec::new() };
+    if let Some(args) = request {
+        task.declare_request(&args);
+        return task.declarations;
+    }
     if reports_facts(module) || modules::registry::is_read_only(module) {
         task.declare_query();
         return task.declarations;
@@ -186,8 +192,10 @@ impl DeclarationBuilder<'_> {
             declaration.unknown_reason =
                 Some(format!("acts on something that depends on {causes}"));
         }
-        let target =
-            delegate_host(self.ctx, self.scope).unwrap_or_else(|error| Some(error.summary));
+        let target = delegate_host(self.ctx, self.scope).unwrap_or_else(|error| {
+            declaration.has_unknown_name |= error.kind == ErrorKind::Unknown;
+            Some(error.summary)
+        });
         let target = target.filter(|target| target != self.ctx.host);
         let identity = identity.as_deref().unwrap_or(&declaration.resource.name);
         declaration.key = format!("{family} {identity} {}", target.as_deref().unwrap_or_default());
@@ -266,6 +274,20 @@ impl DeclarationBuilder<'_> {
                 &[],
             );
         }
+    }
+
+    /// Declares an HTTP request that may change something. Like a command, it leaves no resource.
+    fn declare_request(&mut self, args: &Map) {
+        let mut url = self.take_name(&["url"]);
+        if url.is_plain() {
+            url.value = http::label(args, &url.value.to_string()).into();
+            self.arguments.retain(|argument| argument.name != "method" || !argument.is_plain());
+        }
+        if self.scope.hidden {
+            url.hide();
+        }
+        let kind = (self.module, self.module);
+        self.push_declaration((Category::Command, Action::Run), kind, &url, &[]);
     }
 
     /// Declares a command. If its result comes from a snapshot (`is_recorded`), also declares it as

@@ -1,0 +1,107 @@
+//! A plan lists the HTTP requests that may change something, and its apply sends no others.
+
+use crate::support::project::Project;
+use contract::test_support::Server;
+
+/// Returns a project whose `task` may use `URL` and `VALUE`, which is read from a file.
+fn project(task: &str) -> (Project, Server) {
+    let server = Server::start(&[("/staging", "200 OK", "a"), ("/live", "200 OK", "b")]);
+    let task = task.replace("URL", &server.url).replace("VALUE", "file.content | b64decode");
+    let project = Project::with_tasks(&format!(
+        "
+    - {{slurp: {{src: value}}, register: file}}
+    - {task}"
+    ));
+    project.write("value", "staging");
+    (project, server)
+}
+
+#[test]
+fn a_request_is_listed_and_held_to_its_arguments() {
+    for (task, listed) in [
+        ("uri: {url: 'URL/{{ VALUE }}', method: DELETE}", "uri DELETE URL/staging"),
+        ("uri: {url: URL/staging, method: post, body: '{{ VALUE }}'}", "uri POST URL/staging"),
+        ("uri: {url: 'URL/{{ VALUE }}', dest: out}", "uri GET out"),
+        ("{uri: {url: 'URL/{{ VALUE }}', method: PUT}, changed_when: true}", "uri PUT URL/staging"),
+        ("{uri: {url: 'URL/{{ VALUE }}', method: PUT}, check_mode: false}", "uri PUT URL/staging"),
+        (
+            "{uri: {url: 'URL/{{ item }}', method: PUT}, loop: ['{{ VALUE }}']}",
+            "uri PUT URL/staging",
+        ),
+        (
+            "{command: 'true', register: probe, changed_when: false}
+    - {uri: {url: 'URL/{{ VALUE }}', method: PUT}, when: probe.rc == 0}",
+            "uri PUT URL/staging",
+        ),
+        (
+            "{command: 'true', register: probe, changed_when: false}
+    - uri: {url: 'URL/{{ VALUE }}', method: PUT, body: '{{ probe.rc }} '}",
+            "uri PUT URL/staging",
+        ),
+    ] {
+        for (value, code) in [("staging", 0), ("live", 5)] {
+            // The file changes after the check before the apply.
+            let (project, server) = project(task);
+            let site = project.lines("site.yaml").join("\n");
+            let switch = "    - {command: sh switch, changed_when: false}\n    - {slurp";
+            project.write("site.yaml", site.replace("    - {slurp", switch));
+            project.write("switch", format!("printf {value} > value"));
+            let plan = project.run(0, "plan --out plan.json");
+            assert!(plan.contains(&listed.replace("URL", &server.url)), "{task}: {plan}");
+            let sent_by_plan = server.requests().len();
+            project.run(code, "apply plan.json");
+            let requests = server.requests();
+            assert!(code != 0 || requests.len() > sent_by_plan, "{task}");
+            assert!(!requests.concat().contains("live"), "{task}: {requests:?}");
+        }
+    }
+}
+
+#[test]
+fn a_request_that_the_plan_skipped_is_refused() {
+    let (project, server) =
+        project("{uri: {url: URL/live, method: DELETE}, when: VALUE == 'live'}");
+    assert!(!project.run(0, "plan --out plan.json").contains("DELETE"));
+    project.write("value", "live");
+    let apply = project.run(5, "apply plan.json");
+    assert!(apply.contains("uri DELETE"), "{apply}");
+    assert_eq!(server.requests(), [""; 0]);
+}
+
+#[test]
+fn a_request_that_a_plan_only_expects_to_skip_is_listed() {
+    let (project, server) = project(
+        "{command: sh switch}
+    - {copy: {dest: value, content: staging}, register: copied}
+    - {uri: {url: URL/live, method: DELETE}, when: copied.changed}",
+    );
+    project.write("switch", "printf live > value");
+    let plan = project.run(0, "plan --out plan.json");
+    assert!(plan.contains("uri DELETE"), "{plan}");
+    project.run(0, "apply plan.json");
+    assert_eq!(server.requests().len(), 1);
+}
+
+#[test]
+fn a_request_that_only_reads_is_neither_listed_nor_restricted() {
+    let (project, server) = project("uri: {url: 'URL/{{ VALUE }}'}");
+    assert!(!project.run(0, "plan --out plan.json").contains("uri"));
+    project.write("value", "live");
+    project.run(0, "apply plan.json");
+    assert!(server.requests().concat().contains("GET /live"));
+}
+
+#[test]
+fn a_plan_of_an_earlier_release_still_sends_its_requests() {
+    let (project, server) = project("uri: {url: URL/live, method: DELETE}");
+    project.run(0, "plan --out plan.json");
+    let mut plan: serde_json::Value =
+        serde_json::from_str(&project.lines("plan.json").concat()).unwrap();
+    for field in ["digest", "calls", "names_delegates"] {
+        plan.as_object_mut().unwrap().remove(field);
+    }
+    plan["unreported"] = serde_json::json!([]);
+    project.write("plan.json", plan.to_string());
+    project.run(0, "apply plan.json");
+    assert_eq!(server.requests().len(), 1);
+}
