@@ -34,7 +34,7 @@ impl FactSelection {
     /// Parses the entries of `gather_subset`.
     ///
     /// # Errors
-    /// Fails on the first unknown name.
+    /// Fails on the first unknown name that is not an exclusion.
     pub fn of(names: &[String]) -> Result<FactSelection, String> {
         let wanted = Subset::from_gather_subset(names)?;
         let min_parts = Subset::selected_min_parts(names)
@@ -140,6 +140,7 @@ mod tests {
             ),
             ("!distribution !pkg_mgr !service_mgr", "date_time env hostname"),
             ("!min", ""),
+            ("!all !dat_time", "date_time distribution env hostname pkg_mgr"),
         ] {
             let names: Vec<String> = names.split(' ').map(str::to_owned).collect();
             let choice = FactSelection::of(&names).expect("known names");
@@ -150,6 +151,6 @@ mod tests {
                 .map(|(_, fact)| *fact);
             assert_eq!(held.collect::<Vec<_>>().join(" "), reported, "{names:?}");
         }
-        assert!(FactSelection::of(&["!dat_time".to_owned()]).is_err());
+        assert!(FactSelection::of(&["dat_time".to_owned()]).is_err());
     }
 }
