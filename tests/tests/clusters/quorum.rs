@@ -152,10 +152,11 @@ impl Cluster {
         self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more)
     }
 
-    /// Applies, then asserts that a plan has nothing left to do.
+    /// Applies a saved plan, then asserts that a new plan has nothing left to do.
     #[track_caller]
     fn converge(&self) {
-        self.engine(&["apply", "--yes"], "site.yaml", &[]).expect_exit(0);
+        self.engine(&["plan", "--out", "plan.json"], "site.yaml", &[]).expect_exit(0);
+        self.run(&["apply", "plan.json"]).expect_exit(0);
         self.plan(0);
     }
 
