@@ -105,3 +105,46 @@ fn a_plan_of_an_earlier_release_still_sends_its_requests() {
     project.run(0, "apply plan.json");
     assert_eq!(server.requests().len(), 1);
 }
+
+#[test]
+fn a_templated_module_name_is_held_to_the_plan_too() {
+    let (project, server) =
+        project("{action: \"{{ 'uri' }} url=URL/live method=DELETE\", when: VALUE == 'live'}");
+    project.run(0, "plan --out plan.json");
+    project.write("value", "live");
+    project.run(5, "apply plan.json");
+    assert_eq!(server.requests(), [""; 0]);
+}
+
+#[test]
+fn a_token_in_the_url_is_sent_but_not_shown() {
+    for task in [
+        "uri: {url: 'URL/live?token=canary&v={{ VALUE }}', method: POST, status_code: [200, 404]}",
+        "{uri: {url: URL/canary0123456789, method: PUT, dest: out, status_code: 404}, changed_when: true}",
+        "{command: 'true', register: probe, changed_when: false}
+    - uri: {url: 'URL/canary0123456789/{{ probe.rc }}', method: PUT, status_code: [200, 404]}
+      register: response
+    - copy: {dest: out, content: '{{ response.status }}'}",
+    ] {
+        let (project, server) = project(task);
+        let plan = project.run(0, "plan --out plan.json") + &project.lines("plan.json").concat();
+        assert!(plan.contains("(sensitive)") && !plan.contains("canary"), "{task}: {plan}");
+        let sent_by_plan = server.requests().len();
+        project.run(0, "apply plan.json");
+        assert!(server.requests()[sent_by_plan].contains("canary"), "{task}");
+    }
+}
+
+#[test]
+fn an_undo_restores_a_saved_response_and_lists_a_write() {
+    let (project, _server) = project(
+        "uri: {url: URL/live, dest: '{{ playbook_dir }}/out', force: true}
+    - {name: Announce, uri: {url: URL/live, method: POST}}",
+    );
+    project.write("out", "earlier");
+    project.run(0, "apply --yes");
+    assert_eq!(project.lines("out"), ["b"]);
+    let (_, undo) = project.try_run("undo --yes", &[]);
+    assert!(undo.contains("`Announce`"), "{undo}");
+    assert_eq!(project.lines("out"), ["earlier"]);
+}

@@ -184,7 +184,8 @@ pub(crate) async fn run_with_content(
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     if traits.sends_http_request
-        && let Some(refusal) = Box::pin(http::refuse_unreviewed(ctx, scope, &args)).await?
+        && let Some(refusal) =
+            Box::pin(http::refuse_unreviewed(ctx, scope, definition.name, &args)).await?
     {
         return Ok(refusal);
     }

@@ -162,3 +162,13 @@ fn a_request_that_may_change_something_is_a_change() {
     assert!(output.contains("! uri DELETE http://api/users"), "{output}");
     assert!(!output.contains("hunter2"), "{output}");
 }
+
+#[test]
+fn a_changed_token_in_a_url_is_a_change_but_is_not_shown() {
+    let site = playbook("\n    - uri: {url: 'http://chat/hooks/canary0123456789', method: POST}");
+    let project = repository(&[("site.yaml", &site)]);
+    edit(&project, "site.yaml", "0123456789", "9876543210");
+    let output = project.run(0, DIFF);
+    assert!(output.contains("! uri POST http://chat/hooks/(sensitive)"), "{output}");
+    assert!(!output.contains("canary"), "{output}");
+}

@@ -193,7 +193,7 @@ impl Host {
                 return Err(ModuleError::Unknown(format!(
                     "the response to {} {}",
                     request.method,
-                    without_credentials(&request.url)
+                    url_origin(&request.url)
                 )));
             }
             self.require_approval()?;

@@ -6,7 +6,7 @@ use super::subject::{self, only_subject_argument, unrendered_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::no_log::is_public_argument;
-use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS};
+use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS, has_secret_key};
 use crate::vars::HostScope;
 use language::unstable::url_passwords;
 use plan::event::Status;
@@ -22,9 +22,6 @@ use std::sync::Arc;
 /// The text arguments that are shown for a module that is not built in. Any other may be secret.
 const PUBLIC_ARGUMENTS: [&str; 9] =
     ["state", "name", "path", "dest", "dn", "user", "owner", "group", "mode"];
-
-/// Parts of dictionary keys, such as variable and header names, that suggest a secret value.
-const SECRET_KEY_PARTS: [&str; 5] = ["auth", "cookie", "cred", "key", "pass"];
 
 /// Adds the placeholder to a result that is known only after apply.
 pub(crate) fn add_if_unknown(
@@ -57,6 +54,14 @@ pub(crate) fn add_if_unknown(
 pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
     calls::show_arguments();
     let redactors = redactors(ctx, args);
+    let is_request = modules::registry::traits(module).sends_http_request;
+    let without_tokens = |text: String| {
+        let redacted = if is_request { http::redact_tokens(&text) } else { return text };
+        if redacted != text {
+            calls::update(plan::calls::Call::mark_secret);
+        }
+        redacted
+    };
     // Returns the known text of an unknown argument, unless it must not be stored.
     let known_text = |name: &str, value: &Value| {
         let node = unrendered_argument(ctx, name).filter(|_| {
@@ -66,7 +71,7 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
         let unredacted = rendered.to_string();
         let text =
             redactors.iter().fold(unredacted.clone(), |text, redactor| redactor.redact_text(&text));
-        let text = url_passwords::redact(&text).into_owned();
+        let text = without_tokens(url_passwords::redact(&text).into_owned());
         // Redaction marks its gaps only in the released form.
         let pattern = if text == unredacted { rendered } else { read_text(&text) };
         let is_useful = pattern.literals().any(|literal| !literal.is_empty())
@@ -79,8 +84,7 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
     };
     let subject_argument = only_subject_argument(args);
     let subject = command_line(&subject_argument).unwrap_or_else(|| subject::of(ctx, scope, args));
-    let is_request = modules::registry::traits(module).sends_http_request;
-    let subject = if is_request { http::label(args, &subject) } else { subject };
+    let subject = if is_request { http::label(args, &without_tokens(subject)) } else { subject };
     let mut change = Change::new(Action::Run, module, subject);
     for (name, value) in args {
         let name = name.to_string();
@@ -104,6 +108,8 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
             field.after = NOT_SHOWN.into();
         } else if let Some(text) = known_text(&name, value) {
             (field.after, field.partial) = (text.into(), Some(PartialContent::Gaps));
+        } else if let (Value::Str(url), "url") = (value, name.as_str()) {
+            field.after = without_tokens(url.to_string()).into();
         } else {
             field.after = shown_value(&name, value);
         }
@@ -218,10 +224,7 @@ pub(super) fn is_public_content(
 /// Returns a value without the dictionary entries that look like credentials.
 fn without_secret_entries(value: &Value) -> Value {
     let entry = |(key, value): (&Value, &Value)| {
-        let name = key.to_string().to_lowercase();
-        let is_credential =
-            has_secret_name(&name) || SECRET_KEY_PARTS.iter().any(|part| name.contains(part));
-        if !is_credential {
+        if !has_secret_key(&key.to_string()) {
             return (key.clone(), without_secret_entries(value));
         }
         calls::update(plan::calls::Call::mark_secret);

@@ -3,7 +3,7 @@
 use super::check_mode::may_change_host;
 use super::environment::render_environment;
 use super::target::changed_delegate;
-use super::{ContentDisplay, controller_files, external, journal, revert_after, rules};
+use super::{ContentDisplay, controller_files, external, http, journal, revert_after, rules};
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::context::{TaskContext, calls};
@@ -130,6 +130,9 @@ pub(crate) async fn send_with_journal_step(
             ),
         );
     }
+    let may_write_on_host =
+        !modules::registry::is_read_only(module) || http::saves_response(module, &args);
+    let may_change_server = http::may_change_server(module, &args);
     let may_declare = !ctx.task_info.handler
         && !modules::registry::is_read_only(module)
         && !traits.declares_nothing;
@@ -229,7 +232,7 @@ pub(crate) async fn send_with_journal_step(
     }
     request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
-    if live && recording_host.is_some() && !modules::registry::is_read_only(module) {
+    if live && recording_host.is_some() && may_write_on_host {
         ctx.run.keep_undo_data(machine, &mut request);
     }
     let throttle = throttle_semaphore(ctx, scope)?;
@@ -257,7 +260,9 @@ pub(crate) async fn send_with_journal_step(
         reviewer.restrict(&mut request, subject.as_deref());
     }
     ctx.attach_notifier(&mut request);
-    rules::attach_protection(ctx, target, &mut request)?;
+    if may_write_on_host {
+        rules::attach_protection(ctx, target, &mut request)?;
+    }
     let result = match reviewer {
         Some(reviewer) => {
             Box::pin(reviewer.await_with_review(
@@ -301,13 +306,16 @@ pub(crate) async fn send_with_journal_step(
         let name = &ctx.task_info.name;
         response.warnings.iter_mut().for_each(|text| *text = format!("{name}: {text}"));
     }
-    if live && machine != ctx.host && !modules::registry::is_read_only(module) {
+    if live && machine != ctx.host && may_write_on_host {
         let has_changed = response.changes.iter().any(|change| !change.may_be_no_op());
         ctx.run.records.ledger_usage.record_received_task(machine, has_changed);
     }
     rules::record_protection_refusal(ctx, &response);
     ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
-    if live && response.changes.iter().any(|change| change.action == Action::Run) {
+    let has_sent_write = may_change_server && !matches!(response.status, Status::Skipped);
+    if live
+        && (has_sent_write || response.changes.iter().any(|change| change.action == Action::Run))
+    {
         ctx.run.record_command(ctx.host, &ctx.task_info.name);
     }
     if live && module == ASYNC_WRAPPER_MODULE {

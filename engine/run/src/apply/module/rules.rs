@@ -51,10 +51,7 @@ pub(super) fn attach_protection(
     request: &mut Request,
 ) -> Result<()> {
     // An external module does not announce its changes, so there is nothing to check.
-    if !request.is_live()
-        || modules::registry::is_read_only(&request.module)
-        || matches!(request.module.as_str(), "foreign" | "async_status")
-    {
+    if !request.is_live() || matches!(request.module.as_str(), "foreign" | "async_status") {
         return Ok(());
     }
     request.protection = ctx.run.protection(ctx.host, target.delegate.as_deref())?;

@@ -26,6 +26,15 @@ const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stde
 pub(crate) const SECRET_NAME_PARTS: [&str; 5] =
     ["password", "passphrase", "secret", "token", "api_key"];
 
+/// Further parts of keys, such as variable, header and parameter names, that suggest a secret value.
+const SECRET_KEY_PARTS: [&str; 5] = ["auth", "cookie", "cred", "key", "pass"];
+
+/// Returns true if the key of a dictionary entry or URL parameter suggests a secret value.
+pub(crate) fn has_secret_key(key: &str) -> bool {
+    let key = key.to_lowercase();
+    SECRET_NAME_PARTS.iter().chain(&SECRET_KEY_PARTS).any(|part| key.contains(part))
+}
+
 /// These are no secrets in any argument of a `no_log` task, and the names of accounts contain them.
 const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 /// Shorter arguments of a `no_log` task are common words such as `root`, and stay visible.

@@ -1,11 +1,13 @@
 //! Converts a task's arguments to attributes, so that equivalent spellings compare as equal.
 
 use crate::apply::context::TaskContext;
+use crate::apply::module::http;
 use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
 use language::unstable::url_passwords;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
+use protocol::model::format1::read_text;
 use protocol::model::text::{Gap, Text};
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
@@ -45,6 +47,15 @@ impl RenderedArgument {
                 protocol::value::UNKNOWN_PLACEHOLDER.into()
             }
             (None, value) => value.redacted().to_string().into(),
+        }
+    }
+
+    /// Redacts what looks like a credential in a URL. The digest still covers it.
+    pub(super) fn hide_url_tokens(&mut self) {
+        let url = self.text();
+        let redacted = http::redact_tokens(&url);
+        if redacted != *url {
+            self.display_text = Some(read_text(&redacted).into());
         }
     }
 

@@ -267,6 +267,9 @@ impl DeclarationBuilder<'_> {
                 let items: Vec<String> = items.iter().map(Value::to_string).collect();
                 name.display_text = Some(Text::literal(items.join(", ")).into());
             }
+            if traits(self.module).sends_http_request {
+                name.hide_url_tokens();
+            }
             self.push_declaration(
                 (category, Action::Update),
                 (self.module, self.module),
@@ -283,6 +286,7 @@ impl DeclarationBuilder<'_> {
             url.value = http::label(args, &url.value.to_string()).into();
             self.arguments.retain(|argument| argument.name != "method" || !argument.is_plain());
         }
+        url.hide_url_tokens();
         if self.scope.hidden {
             url.hide();
         }
