@@ -122,8 +122,9 @@ pub(super) fn parse_zones(text: &str) -> Vec<Zone> {
     zones
 }
 
-/// One setting of a firewalld zone: the zone, the kind of setting and its value.
-type ZoneEntry = (String, &'static str, String);
+/// One setting of a firewalld zone: the zone, the kind of setting and its value. A flag that is on
+/// has no value.
+type ZoneEntry = (String, &'static str, Option<String>);
 
 /// Returns the settings in the output of `firewall-cmd --list-all-zones` that can be restored.
 fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
@@ -133,12 +134,20 @@ fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
         ("protocols", "protocol"),
         ("sources", "source"),
         ("source-ports", "source-port"),
+        ("forward-ports", "forward-port"),
+        ("icmp-blocks", "icmp-block"),
         ("rich rules", "rich-rule"),
     ];
     let mut found = BTreeSet::new();
     for zone in parse_zones(text) {
         for (label, kind) in kinds {
-            found.extend(zone.values(label).iter().map(|v| (zone.name.clone(), kind, v.clone())));
+            let values = zone.values(label).iter().cloned();
+            found.extend(values.map(|value| (zone.name.clone(), kind, Some(value))));
+        }
+        for flag in ["forward", "icmp-block-inversion", "masquerade"] {
+            if zone.values(flag) == ["yes"] {
+                found.insert((zone.name.clone(), flag, None));
+            }
         }
     }
     found
@@ -148,7 +157,8 @@ fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
 /// one.
 fn restore_commands(runtime: &BTreeSet<ZoneEntry>, permanent: &BTreeSet<ZoneEntry>) -> Vec<String> {
     let line = |verb: &str, (zone, kind, value): &ZoneEntry| {
-        format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value))
+        let value = value.as_deref().map_or(String::new(), |value| format!("={}", quoted(value)));
+        format!("firewall-cmd --zone={zone} --{verb}-{kind}{value}")
     };
     let added = runtime.difference(permanent).map(|entry| line("add", entry));
     added.chain(permanent.difference(runtime).map(|entry| line("remove", entry))).collect()
@@ -161,14 +171,19 @@ mod tests {
     #[test]
     fn firewalld_runtime_configuration() {
         let now = "dmz\n  target: default\n  services: ssh\n  ports: \n\npublic (active)\n  interfaces: eth0\n  services: dhcpv6-client ssh\n  \
-                   ports: 2222/tcp 80/tcp\n  masquerade: no\n  rich rules: \n\trule family=\"ipv4\" source address=\"10.0.0.0/8\" accept\n";
-        let kept = "dmz\n  services: ssh\n  ports: \n\npublic\n  services: dhcpv6-client ssh http\n  ports: 80/tcp\n  rich rules: \n";
+                   ports: 2222/tcp 80/tcp\n  masquerade: yes\n  forward: no\n  \
+                   forward-ports: \n\tport=81:proto=tcp:toport=80:toaddr=\n  icmp-blocks: redirect\n  rich rules: \n\trule family=\"ipv4\" source address=\"10.0.0.0/8\" accept\n";
+        let kept = "dmz\n  services: ssh\n  ports: \n\npublic\n  services: dhcpv6-client ssh http\n  ports: 80/tcp\n  forward: yes\n  rich rules: \n";
         let lines = restore_commands(&parse_zone_entries(now), &parse_zone_entries(kept));
         assert_eq!(
             lines,
             [
+                "firewall-cmd --zone=public --add-forward-port=port=81:proto=tcp:toport=80:toaddr=",
+                "firewall-cmd --zone=public --add-icmp-block=redirect",
+                "firewall-cmd --zone=public --add-masquerade",
                 "firewall-cmd --zone=public --add-port=2222/tcp",
                 "firewall-cmd --zone=public --add-rich-rule='rule family=\"ipv4\" source address=\"10.0.0.0/8\" accept'",
+                "firewall-cmd --zone=public --remove-forward",
                 "firewall-cmd --zone=public --remove-service=http",
             ]
         );

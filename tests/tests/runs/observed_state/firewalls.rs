@@ -28,6 +28,27 @@ fn firewalld_moves_an_interface_and_moves_it_back() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn firewalld_keeps_its_running_settings_when_a_zone_is_activated() {
+    let hosts = Hosts::for_test_on(Kind::Firewalld, 1, &[]);
+    hosts.sh(
+        0,
+        "for change in add-masquerade remove-forward add-icmp-block=redirect add-icmp-block-inversion \
+           add-forward-port=port=81:proto=tcp:toport=80 add-forward-port=port=82:proto=tcp:toaddr=192.0.2.1
+         do firewall-cmd --zone=dmz --$change; done",
+    );
+    let settings = || hosts.sh(0, "firewall-cmd --zone=dmz --list-all | sort");
+    let before = settings();
+    let tasks = json!([
+        {"firewalld": {"zone": "shop", "state": "present", "permanent": true}},
+        {"firewalld": {"zone": "shop", "port": "80/tcp", "state": "enabled"}},
+    ]);
+    Site::new(&hosts).run(&tasks, "apply --yes -i hosts.yaml", 0);
+    assert_eq!(hosts.sh(0, "firewall-cmd --zone=shop --list-ports"), "80/tcp\n");
+    assert_eq!(settings(), before);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn firewalld_is_configured_while_running_and_while_stopped() {
     let hosts = Hosts::for_test_on(Kind::Firewalld, 1, &[]);
     let site = Site::new(&hosts);
