@@ -15,3 +15,4 @@ cases:
   - {user: ann, key: "nonsense"}
   - {user: ann, key: "# comment\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPl1yp0KPAYqf2b8a0oTvQ5aLyuE2DQKoIOXNOeMbXYt a\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBk3IvGQ2OFRcGBGMFEf3MBbUWUXjxA3Gi43fgnLIQOK b\n"}
   - {user: ann, _before: "rm -rf /home/ann/.ssh", key: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPl1yp0KPAYqf2b8a0oTvQ5aLyuE2DQKoIOXNOeMbXYt new@x"}
+  - {user: ann, key: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPl1yp0KPAYqf2b8a0oTvQ5aLyuE2DQKoIOXNOeMbXYt new@x", _before: rm -r /home/ann, _look: ls /home}

@@ -1,4 +1,3 @@
-check: false
 cases:
   - {_raw: "tell.sh one two"}
   - {cmd: "tell.sh one", chdir: /srv/m}
@@ -6,3 +5,4 @@ cases:
   - {cmd: "tell.sh", removes: /etc/none}
   - {cmd: "tell.sh x", executable: "/bin/sh -e"}
   - {cmd: "none.sh"}
+  - {cmd: "tell.sh", creates: /etc/none}

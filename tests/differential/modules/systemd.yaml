@@ -33,3 +33,4 @@ cases:
   - {name: x, state: started, _task: {become: true, become_user: carol}}
   - {name: x, enabled: true, _before: ln -sf /etc/systemd/system/x.service /etc/systemd/system/alias.service}
   - {name: alias, state: started}
+  - {name: x, enabled: true, daemon_reload: true, _before: touch /etc/systemd/system/x.service}

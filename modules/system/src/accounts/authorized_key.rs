@@ -183,6 +183,14 @@ fn write_keys_file(
     if args.manage_dir
         && let Some(dir) = file.parent()
     {
+        // An account without a home often has a placeholder, such as `/nonexistent`.
+        if let Some(home) = dir.parent().filter(|home| !home.as_os_str().is_empty())
+            && host.files().stat_followed(home)?.is_none()
+        {
+            let (dir, home) = (dir.display(), home.display());
+            let message = format!("Failed to create directory {dir}: {home} does not exist");
+            return Err(Failure::new(message).hint("create it first, or set `path`").into());
+        }
         host.files().converge(
             dir,
             &DesiredPath { follow: true, ..with_ownership(Entry::Directory, 0o700) },

@@ -77,7 +77,7 @@ contract::arguments! {
         decrypt: bool = true,
         /// The permissions: an octal string (`"0644"`), a symbolic mode (`u+rwx,g-w`), or
         /// `preserve` to use the source's. With `remote_src`, the new files of a copied directory
-        /// keep the source's permissions by default.
+        /// keep the source's permissions by default, without setuid and setgid.
         mode: Option<CopyMode>,
         /// The owner, as a name or UID.
         owner: Option<String>,

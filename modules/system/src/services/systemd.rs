@@ -94,10 +94,11 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     };
     if args.daemon_reload && scope != Scope::Global {
         match &args.name {
-            Some(name) => {
+            // This may enable the unit first, which would show in the returned `status`.
+            Some(name) if host.unseen => {
                 host.units(scope).daemon_reload_for_unit(&full_unit_name(name), &desired)?
             }
-            None => host.units(scope).daemon_reload_if_needed()?,
+            _ => host.units(scope).daemon_reload_if_needed()?,
         }
     }
     if args.daemon_reexec && scope != Scope::Global {
