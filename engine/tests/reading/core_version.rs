@@ -260,3 +260,23 @@ fn diff_follows_the_setting() {
     let output = project.run_with(0, "diff -i hosts --base HEAD", OLD);
     assert!(output.contains("/etc/b.conf"), "{output}");
 }
+
+#[test]
+fn plugins_and_modules_see_the_version_without_an_installed_library() {
+    let line = "{{ 0 | core_version }} {{ module.version }}";
+    let project =
+        project(&[json!({"own": {}, "register": "module"}), json!({"lineinfile": append(line)})]);
+    let filter = "from ansible.release import __version__
+class FilterModule:
+    def filters(self):
+        return {'core_version': lambda _: __version__}
+";
+    project.write("filter_plugins/own.py", filter);
+    let module = "from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.ansible_release import __version__
+AnsibleModule({}).exit_json(version=__version__)
+";
+    project.write("library/own.py", module);
+    project.run_with(0, APPLY, OLD);
+    assert_eq!(project.lines("out"), ["2.18.19 2.18.19"]);
+}

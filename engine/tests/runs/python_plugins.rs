@@ -317,3 +317,31 @@ class CallbackModule(CallbackBase):
     let expected = "[1] {'bundle': 'no', 'word': '(sensitive)'} ('bundle=no', '@secrets.yaml')";
     assert!(text.contains(expected), "{text}");
 }
+
+#[test]
+fn a_templar_finds_includes_in_the_search_path_of_its_plugin() {
+    for render in [
+        "text = self._templar.copy_with_new_env(searchpath=[path]).template(source)",
+        "with self._templar.set_temporary_context(searchpath=[path]): text = self._templar.template(source)",
+        "self._templar.environment.loader.searchpath = [path]; text = self._templar.template(source)",
+    ] {
+        let project = project(false, "\n    - render: {directory: '{{ playbook_dir }}'}");
+        let plugin = format!(
+            "
+from ansible.plugins.action import ActionBase
+
+
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        path, source = self._task.args['directory'] + '/parts', '{{% include \"part\" %}}'
+        {render}
+        return self._execute_module('copy', {{'dest': path + '/out', 'content': text}})
+"
+        );
+        project.write("action_plugins/render.py", plugin);
+        project.write("parts/part", "port {{ port }}");
+        project.write("templates/part", "the playbook's");
+        project.run(0, APPLY);
+        assert_eq!(project.lines("parts/out"), ["port 1"], "{render}");
+    }
+}

@@ -11,6 +11,7 @@ import signal
 import sys
 import threading
 import traceback
+import types
 
 
 def without_secrets(text: str) -> str:
@@ -332,10 +333,11 @@ class Files:
 class Templar:
     """What plugins render texts with. Variables come rendered: what was handed out as data stays as it is."""
 
-    environment = Environment()
     _loader = Files()
 
     def __init__(self, loader=None, variables=None):
+        self.environment = Environment()
+        self.environment.loader = types.SimpleNamespace(searchpath=[])
         self.available_variables = views.variables(kind=Context) if variables is None else variables
 
     @property
@@ -352,7 +354,9 @@ class Templar:
             return [self.template(item, overrides) for item in value]
         if not isinstance(value, str) or not self.is_template(value):
             return value
-        return program.ask('render', value, views.added_variables(self.available_variables), overrides or {})
+        searchpath = self.environment.loader.searchpath
+        searchpath = [searchpath] if isinstance(searchpath, str) else list(map(str, searchpath))
+        return program.ask('render', value, views.added_variables(self.available_variables), dict(overrides or {}, searchpath=searchpath))
 
     do_template = template
 
@@ -361,17 +365,20 @@ class Templar:
 
     is_possibly_template = is_template
 
-    def copy_with_new_env(self, available_variables=None, **others):
-        return Templar(variables=self.available_variables if available_variables is None else available_variables)
+    def copy_with_new_env(self, available_variables=None, searchpath=None, **others):
+        templar = Templar(variables=self.available_variables if available_variables is None else available_variables)
+        templar.environment.loader.searchpath = searchpath or self.environment.loader.searchpath
+        return templar
 
     @contextlib.contextmanager
-    def set_temporary_context(self, available_variables=None, **others):
-        before = self.available_variables
-        self.available_variables = before if available_variables is None else available_variables
+    def set_temporary_context(self, **changes):
+        before = self.available_variables, self.environment
+        changed = self.copy_with_new_env(**changes)
+        self.available_variables, self.environment = changed.available_variables, changed.environment
         try:
             yield
         finally:
-            self.available_variables = before
+            self.available_variables, self.environment = before
 
 
 def found(name, kind):

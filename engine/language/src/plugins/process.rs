@@ -147,9 +147,8 @@ impl PythonHelper {
             (Some(input), Some(output)) => {
                 let mut input = File::from(OwnedFd::from(input));
                 let output = BufReader::new(File::from(OwnedFd::from(output)));
-                let sources: Vec<_> = stand_ins::all()
-                    .copied()
-                    .chain(SCRIPT_MODULES)
+                let sources: Vec<_> = stand_ins::for_expected_version()
+                    .chain(SCRIPT_MODULES.map(|(name, text)| (name, text.to_owned())))
                     .map(|(name, text)| (name, (text, is_package(name))))
                     .collect();
                 let line = format!("{}\n", serde_json::json!([SCRIPT, sources, fetched]));

@@ -23,6 +23,16 @@ use std::sync::Arc;
 thread_local! {
     /// The directories of the template files being rendered, innermost last.
     static TEMPLATE_DIRS: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
+    /// The directories that a Python plugin has given to its templar.
+    static PLUGIN_SEARCH_PATH: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Runs `render` with `directories` as the first places in which includes are searched.
+pub(super) fn with_search_path<T>(directories: Vec<PathBuf>, render: impl FnOnce() -> T) -> T {
+    let outer = PLUGIN_SEARCH_PATH.replace(directories);
+    let result = render();
+    PLUGIN_SEARCH_PATH.set(outer);
+    result
 }
 
 /// Runs `render` with `directory` as the current template's directory, which is also searched for
@@ -53,7 +63,8 @@ pub(crate) fn find_included(
     let parent_dir =
         template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
     let frame = Frame::current();
-    let directories = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
+    let mut directories = PLUGIN_SEARCH_PATH.with_borrow(Vec::clone);
+    directories.extend(frame.iter().flat_map(|frame| frame.search_path("templates")));
     directories.into_iter().chain(outermost_dir).chain(parent_dir).find_map(|directory| {
         let path = crate::offline::relocate(directory.join(name));
         let bytes = crate::files::inputs::read(&path).ok()?;

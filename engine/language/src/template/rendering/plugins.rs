@@ -291,15 +291,19 @@ pub(crate) fn handle_plugin_request(
                 SourceLocation::synthetic("a plugin's text"),
                 frame.with_variables(variables.into_iter().collect()),
             );
+            let (search_path, options): (Vec<_>, Vec<_>) =
+                options.iter().partition(|(name, _)| name == "searchpath");
+            let directories = search_path.iter().filter_map(|(_, list)| list.as_list()).flatten();
+            let directories = directories.map(|directory| directory.to_string().into()).collect();
             let options: Vec<(&str, String)> =
                 options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
-            let rendered = match options.as_slice() {
+            let rendered = files::with_search_path(directories, || match options.as_slice() {
                 [] => evaluate::evaluate(&text, &location, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic))
                     .and_then(|v| to_data(&v)),
                 options => files::render_file(&text, options, &location, &frame)
                     .map_err(|diagnostic| from_diagnostic(*diagnostic)),
-            };
+            });
             rendered.and_then(to_plugin_data).map(Some)
         }
         PluginRequest::Work(..) => {

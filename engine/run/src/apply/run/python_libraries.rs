@@ -154,11 +154,11 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
 
 /// Adds the built-in replacements for the `ansible` package, under the archive path `package`.
 fn add_ansible_shims(package: &str, files: &mut Files) {
-    for (name, text) in stand_ins::all() {
+    for (name, text) in stand_ins::for_expected_version() {
         let Some(submodule) = name.strip_prefix("ansible") else { continue };
         let suffix = if stand_ins::is_package(name) { "/__init__.py" } else { ".py" };
         let path = format!("{package}{}{suffix}", submodule.replace('.', "/"));
-        files.insert(path.into(), text.as_bytes().to_vec());
+        files.insert(path.into(), text.into_bytes());
     }
 }
 
