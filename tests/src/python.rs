@@ -54,6 +54,13 @@ fn ensure_venv_with(python: &Path, name: &str, packages: &[&str]) -> Result<Path
     if !created.success() || !installed.success() {
         return Err(format!("{} cannot be installed from PyPI", packages.join(" and ")).into());
     }
+    // Without bytecode, as under PYTHONDONTWRITEBYTECODE, Ansible would be slower than it is for its
+    // users. Its loader does not read the bytecode of collections. Files that do not compile, such
+    // as templates, are never imported.
+    Command::new(environment.join("bin/python"))
+        .args(["-m", "compileall", "-qq", "-x", "ansible_collections"])
+        .arg(environment.join("lib"))
+        .status()?;
     std::fs::write(marker, "")?;
     Ok(environment)
 }
