@@ -82,6 +82,8 @@ pub(crate) struct Agent {
     pub(crate) file_system_id: String,
     /// The user that the agent runs as.
     pub(crate) user: String,
+    /// The `become` settings that started it.
+    pub(crate) started_as: Option<transport::Become>,
     /// The handlers that were pending on the host when the agent started.
     pub(crate) pending_handlers: Vec<PendingHandler>,
     /// The result of the lock request that the agent was started with.
@@ -233,6 +235,7 @@ impl Agent {
             frames,
             pending,
             exited,
+            started_as: None,
             is_login_recorded: AtomicBool::new(false),
             ledger_names: Mutex::default(),
         })

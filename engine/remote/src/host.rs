@@ -1,6 +1,7 @@
 //! One host of a run: its transport and its agents, one for each user.
 
 mod planned_users;
+mod sessions;
 mod shared_agent;
 
 use super::agent::overlay_holders::OverlayHolders;
@@ -37,6 +38,7 @@ pub(crate) struct Host {
     overlay_holders: Arc<OverlayHolders>,
     /// True once a plan has found that this connection cannot log in until the plan is applied.
     login_needs_apply: AtomicBool,
+    latest_session: Mutex<Option<sessions::LatestSession>>,
 }
 
 impl Host {
@@ -52,6 +54,7 @@ impl Host {
             agents: Mutex::default(),
             overlay_holders,
             login_needs_apply: AtomicBool::new(false),
+            latest_session: Mutex::default(),
         }
     }
 
@@ -61,7 +64,7 @@ impl Host {
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
-        request: Box<Request>,
+        mut request: Box<Request>,
     ) -> Result<SentRequest> {
         // A user who changes their own account keeps the agent that runs the request.
         let other_user =
@@ -98,6 +101,9 @@ impl Host {
             }
             (agent, _) => agent?,
         };
+        if !request.is_for_ledger() {
+            self.add_session(shared, &agent, self.become_user(user), &mut request).await?;
+        }
         // These handlers become pending if the request changes something.
         shared.pending_handlers.record(&agent, &request.notified_handlers);
         if request.is_live()
@@ -508,7 +514,7 @@ impl Host {
         // logging in to many hosts can take that long.
         let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
         let transport = self.transport(shared).await?;
-        let started = match self.start_via(&transport, shared, user).await {
+        let mut started = match self.start_via(&transport, shared, user).await {
             Err(StartError::NoDirectory(error)) => {
                 self.install_shared_agent(&self.launcher(shared, &transport), user, *error).await?;
                 self.start_via(&transport, shared, user).await?
@@ -529,6 +535,7 @@ impl Host {
             // Anything the new agent reported has already been handled.
             return Ok(existing);
         }
+        started.started_as = user.cloned();
         let agent = Arc::new(started);
         let pending_handlers = match shared.locking_run() {
             Some(locking_run) => {

@@ -393,6 +393,9 @@ fn set_environment(
     command: &Command,
     context: &CommandContext<'_>,
 ) {
+    for name in crate::processes::session::absent_variables() {
+        process.env_remove(name);
+    }
     process.env("PATH", with_standard_directories(std::env::var_os("PATH").unwrap_or_default()));
     process.envs(run_lock::ancestor_processes_variable());
     process.envs(

@@ -257,7 +257,7 @@ impl Host {
     /// is true. A live run discards any preceding plan, whose predictions may no longer be valid.
     pub fn begin_module_run(&mut self, live: bool, environment: Vec<(String, String)>) {
         self.live = live;
-        self.programs.reset(environment);
+        self.programs.reset(processes::session::with_session_variables(environment));
         self.changes.reset();
         self.blobs.read_along(None);
         self.declared.clear();

@@ -8,6 +8,7 @@ pub use crate::files::system::umask;
 pub use crate::firewall::access::PortAccess;
 pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
+pub use crate::processes::session::enter_session;
 pub use crate::records::ledger::adoption::Adoption;
 pub use crate::records::ledger::drift::DriftScope;
 pub use crate::records::ledger::environment_values::EnvironmentValues;

@@ -16,7 +16,9 @@ use crate::messages::{
 };
 pub use encoded::Encoded;
 pub use handlers::{HandlerQuery, Notification, Notifier};
-pub use request::{Inspection, LedgerQuery, Mode, Operation, Permission, Request, Secrets};
+pub use request::{
+    Inspection, LedgerQuery, Mode, Operation, Permission, Request, Secrets, Session,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

@@ -130,6 +130,7 @@ pub(super) fn process_messages(
                 ))
             }
             ToAgent::Run(request) => {
+                host::unstable::enter_session(request.session.as_deref());
                 let timeout = (request.timeout_seconds > 0)
                     .then(|| Duration::from_secs(request.timeout_seconds));
                 let _ = events.send(Event::Started(RunningStep {

@@ -26,6 +26,35 @@ fn modules_and_raw_commands_start_with_one_session_per_connection() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn each_task_gets_the_session_of_its_own_become_settings() {
+    let host = HostFixture::on(Kind::Hardened, &[]);
+    host.sh(
+        "chmod 755 /home/ubuntu; echo 'export MARK=1; umask 027' >/root/.profile; rm /root/.bashrc",
+    );
+    let task = |keywords: &str| {
+        format!(
+            "\n- {{shell: 'echo $PWD ${{MARK-none}} $(umask) >>/srv/log', become: true, {keywords}}}"
+        )
+    };
+    let (plain, login) = (task(""), task("become_flags: -i"));
+    let su = task("become_method: su, become_exe: sudo su -");
+    let edit = "\n- {lineinfile: {path: /root/.profile, line: export MARK=2}, become: true}";
+    let (without_profile, with_profile) = ("/home/ubuntu none 0077", "/root 1 0027");
+    for (tasks, expected) in [
+        (format!("{plain}{login}{plain}"), [without_profile, with_profile, without_profile]),
+        (format!("{su}{plain}{su}"), [with_profile, without_profile, with_profile]),
+        (format!("{login}{edit}{login}{plain}"), [with_profile, "/root 2 0027", without_profile]),
+    ] {
+        host.engine(APPLY, &tasks).expect_exit(0);
+        assert_eq!(host.sh("cat /srv/log; rm /srv/log"), expected.join("\n"), "{tasks}");
+    }
+    host.sh("echo 'ubuntu ALL=(ALL:ALL) NOPASSWD:ALL' >/etc/sudoers.d/ubuntu");
+    let run = host.engine(APPLY, &(plain + &task("become_flags: -g adm"))).expect_exit(3);
+    assert!(run.err.contains("other credentials"), "{}", run.err);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn a_host_that_forbids_the_agent_is_reported() {
     let host = HostFixture::on(Kind::Hardened, &[]);
     host.sh("mkdir /var/cache/engine; mount -B -o noexec /var/cache/engine /var/cache/engine");

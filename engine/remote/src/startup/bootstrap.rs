@@ -91,7 +91,7 @@ async fn start_from(
 ) -> Result<AgentProcess, StartError> {
     let (host, program) = (launcher.host(), &launcher.shared.program);
     let escalation = user.map(|user| Escalation::new(host, user)).transpose()?;
-    let offered_keys = escalation.filter(Escalation::may_log_streams).map(|_| KeyPair::generate());
+    let offered_keys = escalation.filter(Escalation::may_run_sudo).map(|_| KeyPair::generate());
     let offered_keys = offered_keys
         .transpose()
         .map_err(|error| Box::new(Diagnostic::new(Kind::System, error.to_string())))?;

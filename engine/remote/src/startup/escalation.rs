@@ -109,14 +109,14 @@ impl Escalation {
 
     /// Returns a copy that runs sudo in a pseudo-terminal, with no password given yet.
     pub(crate) fn with_terminal(&self) -> Escalation {
-        Escalation { terminal: self.method == Method::Sudo, passwords_sent: 0, ..self.clone() }
+        Escalation { terminal: self.may_run_sudo(), passwords_sent: 0, ..self.clone() }
     }
 
     /// Returns true if sudo failed with a message that mentions a `tty`, in whatever language, so
     /// that a retry with a terminal may succeed.
     pub(crate) fn wants_terminal(&self, error: &Diagnostic) -> bool {
         let mentions_tty = |line: &String| line.to_lowercase().contains("tty");
-        self.method == Method::Sudo
+        self.may_run_sudo()
             && !self.terminal
             && self.passwords_sent == 0
             && error.notes.iter().any(mentions_tty)
@@ -171,9 +171,9 @@ impl Escalation {
         self.argv.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
 
-    /// Returns true if the command may record its input and output. `become_exe: sudo su -` makes
-    /// that possible with another method than sudo.
-    pub(crate) fn may_log_streams(&self) -> bool {
+    /// Returns true if the command may run sudo, which can demand a terminal and record the input
+    /// and output. `become_exe: sudo su -` runs it with another method.
+    pub(crate) fn may_run_sudo(&self) -> bool {
         self.method == Method::Sudo
             || self.argv.first().is_some_and(|exe| exe != self.method.name())
     }

@@ -16,7 +16,8 @@ use std::num::NonZeroU64;
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, SystemTime};
 
 /// The owner, group, permission bits and times to apply.
@@ -123,13 +124,21 @@ pub(super) fn list(path: &Path) -> io::Result<Vec<OsString>> {
 
 /// Returns this process's umask. It is cached, since the process never changes it.
 pub fn umask() -> u32 {
-    static UMASK: OnceLock<u32> = OnceLock::new();
-    *UMASK.get_or_init(|| {
-        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let line = status.lines().find_map(|line| line.strip_prefix("Umask:"));
-        line.and_then(|octal| u32::from_str_radix(octal.trim(), 8).ok()).unwrap_or(0o022)
-    })
+    UMASK.load(Ordering::Relaxed)
 }
+
+/// Sets the process's umask.
+pub(crate) fn set_umask(mask: u32) {
+    UMASK.store(mask, Ordering::Relaxed);
+    rustix::process::umask(rustix::fs::Mode::from_bits_truncate(mask));
+}
+
+/// The system call cannot read the umask without changing it, for all threads.
+static UMASK: LazyLock<AtomicU32> = LazyLock::new(|| {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let line = status.lines().find_map(|line| line.strip_prefix("Umask:"));
+    line.and_then(|octal| u32::from_str_radix(octal.trim(), 8).ok()).unwrap_or(0o022).into()
+});
 
 /// Writeback of a large file is started after every this many bytes.
 const WRITEBACK_CHUNK_BYTES: u64 = 16 << 20;

@@ -25,7 +25,10 @@ impl Host {
             .rev()
             .find(|(n, _)| n == name)
             .map(|(_, v)| v.clone())
-            .or_else(|| std::env::var(name).ok())
+            .or_else(|| {
+                let is_absent = super::session::absent_variables().iter().any(|it| it == name);
+                std::env::var(name).ok().filter(|_| !is_absent)
+            })
     }
 
     /// Returns the task's environment variables and the home directories of users that this plan

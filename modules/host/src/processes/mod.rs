@@ -13,6 +13,7 @@ pub mod prompts;
 pub mod python;
 pub(crate) mod python_discovery;
 pub(crate) mod run;
+pub(crate) mod session;
 pub mod shell_words;
 pub mod wait;
 

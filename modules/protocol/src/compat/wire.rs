@@ -181,6 +181,7 @@ impl From<messages::Request> for Request {
             args: request.args,
             environment: request.environment,
             directory: request.folder,
+            session: None,
             timeout_seconds: request.timeout,
             task_id: request.declarer,
             source: None,

@@ -17,6 +17,17 @@ use std::path::PathBuf;
 /// No name is longer (`PATH_MAX`), so a longer secret cannot occur in one.
 const MAX_NAME_BYTES: usize = 4096;
 
+/// What a process starts with if it becomes a user in one particular way.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Session {
+    /// The working directory.
+    pub directory: PathBuf,
+    /// The permission bits that new files lack.
+    pub umask: u32,
+    /// All environment variables.
+    pub variables: Vec<(String, String)>,
+}
+
 /// One operation on a host. It has no `Default`, so that no sender can omit its [`Mode`] or its
 /// [`Permission`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -48,6 +59,9 @@ pub struct Request {
     /// The task's working directory; `None` for the agent's own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<PathBuf>,
+    /// The session of the task's `become` settings, if it may differ from the agent's own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session: Option<Box<Session>>,
     /// The module's timeout; 0 for no limit.
     pub timeout_seconds: u64,
     /// A stable ID that distinguishes the task from others that declare the same resources
@@ -259,6 +273,7 @@ impl Request {
             environment: Vec::new(),
             python_candidates: Vec::new(),
             directory: None,
+            session: None,
             timeout_seconds: 0,
             task_id: String::new(),
             record: None,

@@ -1,0 +1,135 @@
+//! Gives a task the environment, directory and umask of its own `become` settings.
+//!
+//! A user has only one agent, because the agent collects that user's records of the run. If a task
+//! becomes the user in another way, such as through a login shell, a short command is started that
+//! way to see what the task would have got.
+
+use super::Host;
+use crate::Shared;
+use crate::agent::Agent;
+use futures::future::BoxFuture;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
+use protocol::byte_text::decode_lossless;
+use protocol::wire::{Mode, Request, Session};
+use std::sync::Arc;
+use transport::Become;
+
+const DESCRIBE_SESSION: &str =
+    r#"printf '%s\0' "$(id)" "$(umask)" "$(pwd)"; cat /proc/self/environ"#;
+
+/// Variables that hold the command which was started.
+const COMMAND_VARIABLES: [&str; 3] = ["SUDO_COMMAND", "_", "b"];
+
+/// The session of the latest request. It is read again after any other, which may edit a profile.
+pub(super) struct LatestSession {
+    user: Option<Become>,
+    is_for_apply: bool,
+    session: Session,
+}
+
+impl Host {
+    /// Adds the session to a request, unless the agent's own is the right one.
+    pub(super) async fn add_session(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        agent: &Agent,
+        user: Option<&Become>,
+        request: &mut Request,
+    ) -> Result<()> {
+        let latest = lock(&self.latest_session).take();
+        if is_same_way(agent.started_as.as_ref(), user) && !user.is_some_and(starts_login_shell) {
+            return Ok(());
+        }
+        let is_for_apply = request.mode == Mode::Apply;
+        let session = match latest {
+            Some(latest) if latest.user.as_ref() == user && latest.is_for_apply == is_for_apply => {
+                latest.session
+            }
+            _ => self.boxed_read_session(shared, agent, user).await?,
+        };
+        request.session = Some(Box::new(session.clone()));
+        *lock(&self.latest_session) =
+            Some(LatestSession { user: user.cloned(), is_for_apply, session });
+        Ok(())
+    }
+
+    /// Boxes `read_session`, so that it is compiled only in this crate.
+    fn boxed_read_session<'a>(
+        self: &'a Arc<Self>,
+        shared: &'a Arc<Shared>,
+        agent: &'a Agent,
+        user: Option<&'a Become>,
+    ) -> BoxFuture<'a, Result<Session>> {
+        Box::pin(self.read_session(shared, agent, user))
+    }
+
+    /// Fails if the settings give other credentials than the agent has, which it cannot take on.
+    async fn read_session(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        agent: &Agent,
+        user: Option<&Become>,
+    ) -> Result<Session> {
+        let (credentials, session) = self.describe_session(shared, user).await?;
+        if !is_same_way(agent.started_as.as_ref(), user) {
+            let (of_agent, _) = self.describe_session(shared, agent.started_as.as_ref()).await?;
+            if credentials != of_agent {
+                let summary = format!(
+                    "the task's become settings give `{}` other credentials than those of an earlier task on {}",
+                    agent.user,
+                    self.name()
+                );
+                let error = Diagnostic::new(Kind::Failed, summary)
+                    .note(format!("this task: {credentials}"))
+                    .note(format!("the earlier task: {of_agent}"));
+                return Err(Box::new(
+                    error.hint("use the same group and role for a user throughout a run"),
+                ));
+            }
+        }
+        Ok(session)
+    }
+
+    /// Returns the output of `id`, and the session.
+    async fn describe_session(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+    ) -> Result<(String, Session)> {
+        tracing::debug!(host = self.name(), "reading the environment of a task's become settings");
+        let output = self.run_raw(shared, user, DESCRIBE_SESSION).await?;
+        parse(&decode_lossless(&output.stdout)).filter(|_| output.success()).ok_or_else(|| {
+            let summary = format!("cannot read the become user's environment on {}", self.name());
+            Box::new(Diagnostic::new(Kind::Failed, summary).note(output.stderr_text()))
+        })
+    }
+}
+
+fn parse(description: &str) -> Option<(String, Session)> {
+    let mut fields = description.split('\0');
+    // A login script may print a greeting first.
+    let credentials = fields.next()?.lines().last()?.to_owned();
+    let umask = u32::from_str_radix(fields.next()?, 8).ok()?;
+    let directory = fields.next()?.into();
+    let variables = fields
+        .filter_map(|field| field.split_once('='))
+        .filter(|(name, _)| !COMMAND_VARIABLES.contains(name))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()));
+    Some((credentials, Session { directory, umask, variables: variables.collect() }))
+}
+
+fn is_same_way(a: Option<&Become>, b: Option<&Become>) -> bool {
+    let [a, b] = [a, b].map(|user| user.map(|user| (&user.method, &user.exe, &user.flags)));
+    a == b
+}
+
+/// Returns true for settings such as `sudo -i` and `su -`.
+fn starts_login_shell(user: &Become) -> bool {
+    let mut words = user.exe.iter().chain(&user.flags).flat_map(|text| text.split_whitespace());
+    words.any(|word| match word.strip_prefix('-') {
+        Some("" | "-login") => true,
+        Some(letters) => !letters.starts_with('-') && letters.contains(['i', 'l']),
+        None => false,
+    })
+}
