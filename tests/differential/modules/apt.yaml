@@ -55,3 +55,6 @@ cases:
   - {name: served, policy_rc_d: 101, _before: apt-get -yq purge served, _look: "cat /run/policy; cat /usr/sbin/policy-rc.d; apt-get -yq purge served >/dev/null"}
   - {update_cache: true, update_cache_retries: 1, update_cache_retry_max_delay: 1, _before: "echo 'deb http://127.0.0.1:9/x ./' >/etc/apt/sources.list.d/bad.list", _look: rm /etc/apt/sources.list.d/bad.list}
   - {name: one, _task: {become: true, become_user: carol}}
+  - {name: one=2.0, state: absent, _before: apt-get -yq install one=1.0}
+  - {name: one=1.*, state: absent, _before: apt-get -yq install one=1.0}
+  - {name: one=*.0, _before: apt-get -yq install one=1.0}

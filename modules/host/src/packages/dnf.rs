@@ -53,6 +53,9 @@ pub(super) struct TransactionRow {
     pub(super) version: String,
 }
 
+/// How dnf reports a name that selects no package.
+const NO_MATCH_PREFIX: &str = "No match for argument: ";
+
 /// Options that dnf 5 accepts only after the subcommand (dnf5-changes-from-dnf4(7)). Other versions
 /// accept them there too.
 const SUBCOMMAND_OPTIONS: [&str; 4] =
@@ -112,7 +115,7 @@ impl Packages<'_> {
                 let all = select(&[Installed, Missing, Pattern, Group, File]);
                 messages = self.run_dnf_transaction(manager, "remove", &all, options)?;
                 if messages.is_empty() {
-                    let line = |name| format!("No match for argument: {name}");
+                    let line = |name| format!("{NO_MATCH_PREFIX}{name}");
                     messages.extend(select(&[Missing, Pattern, File]).into_iter().map(line));
                 }
             }
@@ -217,10 +220,16 @@ impl Packages<'_> {
             self.record_rpm_origins(manager, &names, None, options);
             return Ok(Vec::new());
         };
-        if rows.iter().any(|row| row.is_downgrade) && !options.allow_downgrade {
-            let downgraded: Vec<&str> =
-                rows.iter().filter(|row| row.is_downgrade).map(|row| row.name.as_str()).collect();
-            names.retain(|name| !downgraded.iter().any(|downgraded| refers_to(name, downgraded)));
+        // As in Ansible, a pattern or a comparison may downgrade without `allow_downgrade`.
+        let mut kept = Vec::new();
+        for name in &names {
+            let is_guarded = !options.allow_downgrade && !name.contains(['*', '?', '[', '<', '=']);
+            if !(is_guarded && self.is_downgrade_of(name, &rows, options)?) {
+                kept.push(name.clone());
+            }
+        }
+        if kept != names {
+            names = kept;
             rows = if names.is_empty() {
                 Vec::new()
             } else {
@@ -266,6 +275,28 @@ impl Packages<'_> {
         Ok(effects.results)
     }
 
+    /// Returns true if `name` selects an older version than is installed. dnf does not call that a
+    /// downgrade for a package such as the kernel, of which several versions can be installed.
+    fn is_downgrade_of(
+        &mut self,
+        name: &str,
+        rows: &[TransactionRow],
+        options: &DnfOptions,
+    ) -> Result<bool, ModuleError> {
+        for row in rows.iter().filter(|row| refers_to(name, &row.name)) {
+            let is_versioned_addition = row.action == Action::Create && name != row.name;
+            if row.is_downgrade
+                || is_versioned_addition
+                    && self
+                        .installed_rpm_versions(std::slice::from_ref(row), options)?
+                        .has_newer(row)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan
     /// that cannot know them yet.
     pub(super) fn preview_transaction(
@@ -285,6 +316,22 @@ impl Packages<'_> {
         })?;
         let rows = parse_transaction_table(&output.stdout_text());
         let dnf_output = output.stdout_text() + &output.stderr_text();
+        if verb.starts_with("upgrade") {
+            // dnf only warns that it cannot see an installed package, whose updates would be missed.
+            for name in dnf_output.lines().filter_map(|line| line.strip_prefix(NO_MATCH_PREFIX)) {
+                if !options.only_upgrade && self.query_rpm(&["-q", "--", name], options)?.success()
+                {
+                    let failure =
+                        Failure::new(format!("dnf cannot upgrade {name}, which is excluded"));
+                    return Err(failure
+                        .hint("see `exclude`, `includepkgs` and `disable_excludes`")
+                        .into());
+                }
+            }
+            if dnf_output.contains("There are no enabled repositories") {
+                return Ok(Some(Vec::new()));
+            }
+        }
         // With `--assumeno`, dnf exits with an error if there is anything to do. It also does if
         // none of the packages or groups to upgrade is installed.
         let is_resolved = ["Operation aborted", " marked for upgrade."]

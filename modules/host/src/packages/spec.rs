@@ -39,6 +39,11 @@ impl PackageSpec {
         }
     }
 
+    /// Returns true for a spec such as `nginx=1.22.*`.
+    pub(super) fn has_version_pattern(&self) -> bool {
+        matches!(&self.version, Some((true, pattern)) if pattern.contains(['*', '?', '[']))
+    }
+
     /// Returns the spec as a task writes it: `name`, `name=version` or `name>=version`.
     pub(super) fn as_written(&self) -> String {
         match &self.version {

@@ -33,7 +33,24 @@ fn patching_rotates_kernels_and_replaces_obsolete_packages() {
     );
 
     site.apply_saved_plan(&json!([{"dnf": {"name": "kernel-2"}}]));
+    assert_eq!(installed(&hosts, "kernel"), "kernel-3 kernel-4");
+    site.apply_saved_plan(&json!([{"dnf": {"name": "kernel-2", "allow_downgrade": true}}]));
     assert_eq!(installed(&hosts, "kernel"), "kernel-2 kernel-3 kernel-4");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_pin_downgrades_and_an_excluded_package_is_not_the_latest() {
+    let (hosts, site) = start();
+    for (pin, expected) in [("db-2", "db-3"), ("db-2*", "db-2"), ("db = 2", "db-2")] {
+        hosts.sh(0, "dnf -qy upgrade db");
+        site.apply_saved_plan(&json!([{"dnf": {"name": pin}}]));
+        assert_eq!(installed(&hosts, "db"), expected, "{pin}");
+    }
+    let task = json!({"dnf": {"name": ["db", "ssl-libs"], "state": "latest", "exclude": "db"}});
+    site.assert_fails(task, "cannot upgrade db");
+    site.apply_saved_plan(&json!([{"dnf": {"name": "db", "state": "latest", "disablerepo": "*"}}]));
+    assert_eq!(installed(&hosts, "db ssl-libs"), "db-2 ssl-libs-1");
 }
 
 #[test]

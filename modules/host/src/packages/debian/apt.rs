@@ -300,12 +300,19 @@ impl Packages<'_> {
             match (wanted, &current_version) {
                 (PackageState::Absent, None)
                     if !(options.purge && installed.config_files_only.contains(&spec.name)) => {}
+                (PackageState::Absent, Some(version))
+                    if !version.is_empty() && !spec.accepts(version) => {}
                 (PackageState::Absent, _) => pending.push(spec.clone()),
                 (_, None) if options.only_upgrade => {}
                 (_, None) if !spec.needs_version_lookup() => pending.push(spec.clone()),
                 (_, None) => to_check.push((spec.clone(), None)),
                 (_, Some(version)) if version.is_empty() => {}
-                (PackageState::Present, Some(version)) if spec.accepts(version) => {}
+                (PackageState::Present, Some(version)) if spec.accepts(version) => {
+                    // As in Ansible, a pattern selects its newest match.
+                    if spec.has_version_pattern() {
+                        to_check.push((spec.clone(), Some(version.clone())));
+                    }
+                }
                 (PackageState::Present, Some(_)) if !spec.needs_version_lookup() => {
                     pending.push(spec.clone())
                 }

@@ -68,6 +68,12 @@ impl VersionSets {
         effects
     }
 
+    /// Returns true if a row's package has a newer version than the row.
+    pub(super) fn has_newer(&self, row: &TransactionRow) -> bool {
+        let mut versions = self.0.get(&row.resource_name()).into_iter().flatten();
+        versions.any(|other| is_older(&row.version, other))
+    }
+
     /// Returns true if a row has been carried out since `before`. dnf may have found a newer
     /// version since its preview.
     pub(super) fn reflects(&self, row: &TransactionRow, before: &VersionSets) -> bool {
