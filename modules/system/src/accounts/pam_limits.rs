@@ -126,7 +126,9 @@ fn set_limit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
         let new = if value == existing && old.ends_with(&comment) {
             old.to_string()
         } else {
-            line(value)
+            // Without a comment of its own, the task keeps that of the line.
+            let old_comment = old.split_once('#').filter(|_| comment.is_empty());
+            line(value) + &old_comment.map_or(String::new(), |(_, text)| format!("\t#{text}"))
         };
         lines.set(at, &new)?;
         result_line = Some(new);
@@ -185,6 +187,7 @@ mod tests {
             edit(json!({}), "# a\napp - nofile 7\napp - nofile 8\n# End of file\n"),
             "# a\napp\t-\tnofile\t100\n# End of file\n"
         );
+        assert_eq!(edit(json!({}), "app - nofile 7 # x\n"), "app\t-\tnofile\t100\t# x\n");
         assert_eq!(edit(json!({}), "# End of file\n"), "# End of file\napp\t-\tnofile\t100\n");
         assert_eq!(edit(json!({}), "# End of file"), "# End of file\napp\t-\tnofile\t100\n");
         assert_eq!(edit(json!({}), "# a\r\n\r\n"), "# a\r\n\r\napp\t-\tnofile\t100\r\n");

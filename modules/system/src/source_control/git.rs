@@ -371,7 +371,10 @@ impl Git<'_> {
         let url = self
             .query(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?
             .success_text();
-        Ok((url.as_deref() != Some(self.args.repo.as_str()), url))
+        let is_same = |url: &str| {
+            url.strip_prefix("file://").unwrap_or(url) == self.args.repo || url == self.args.repo
+        };
+        Ok((!url.as_deref().is_some_and(is_same), url))
     }
 
     /// Adds the change of the remote URL to `change` if `url_changed` is true, with credentials
@@ -441,7 +444,7 @@ impl Git<'_> {
             self.git_command(true, ["remote", subcommand, self.args.remote.as_str(), url])
         };
         if !self.repo_url.has_credentials() {
-            return vec![remote_command(&self.args.repo)];
+            return vec![remote_command(&self.repo_url.url)];
         }
         credentials::write_secret_commands(
             &self.args.repo,

@@ -21,14 +21,16 @@ pub(super) struct RepoUrl {
 }
 
 impl RepoUrl {
-    /// Splits an HTTP(S) repository URL into its credentials and the URL without the password;
-    /// other addresses stay as they are.
+    /// Splits an HTTP(S) repository URL into its credentials and the URL without the password. An
+    /// absolute path becomes a `file` URL, as in Ansible, because git ignores `--depth` for a path.
     pub(super) fn parse(repo: &str) -> RepoUrl {
         let login = url_credentials(repo).filter(|_| repo.starts_with("http"));
-        RepoUrl {
-            url: if login.is_some() { without_credentials(repo) } else { repo.to_string() },
-            login,
-        }
+        let url = match &login {
+            Some(_) => without_credentials(repo),
+            None if repo.starts_with('/') => format!("file://{repo}"),
+            None => repo.to_string(),
+        };
+        RepoUrl { url, login }
     }
 
     pub(super) fn has_credentials(&self) -> bool {
