@@ -54,3 +54,17 @@ dpkg-deb -b tiny");
     assert_eq!(host.sh("cat /srv/fstab"), "/root/disk.img /root/disk ext4 defaults 0 0");
     assert_eq!(host.sh("cd; ls sysctl.conf tiny/made"), "sysctl.conf\ntiny/made");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_plan_sees_the_directory_and_files_of_a_new_key() {
+    let host = HostFixture::new(&[]);
+    host.converge(
+        "
+- user: {name: dba, home: /home/dba, generate_ssh_key: true}
+- copy: {dest: /home/dba/.ssh/config, content: x}
+- {slurp: {src: /home/dba/.ssh/id_rsa.pub}, register: key}
+- copy: {dest: /srv/key, content: '{{ key.content | b64decode }}'}",
+    );
+    host.sh("cmp /srv/key /home/dba/.ssh/id_rsa.pub");
+}

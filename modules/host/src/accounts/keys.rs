@@ -2,6 +2,7 @@
 
 use super::{Accounts, User};
 use crate::Command;
+use crate::overlay::{Node, NodeKind};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
@@ -61,6 +62,7 @@ impl Accounts<'_> {
                 ),
             );
             if !self.host.is_live() {
+                self.plan_key_pair(user, &file, &public)?;
                 return Ok(SshKeyInfo { file, ..SshKeyInfo::default() });
             }
             self.generate_key_pair(user, key, &file)?;
@@ -77,6 +79,36 @@ impl Accounts<'_> {
         let fingerprint =
             output.filter(|o| o.success()).map(|o| o.stdout_text().trim().to_string());
         Ok(SshKeyInfo { file, public: text, fingerprint })
+    }
+
+    /// Lets later tasks of a plan see the key pair and its directory.
+    fn plan_key_pair(
+        &mut self,
+        user: &User,
+        file: &Path,
+        public: &Path,
+    ) -> Result<(), ModuleError> {
+        if let Some(directory) = file.parent()
+            && self.host.files().stat_followed(directory)?.is_none()
+        {
+            let group = self.primary_group_of(user);
+            let node = Node {
+                kind: NodeKind::Directory,
+                mode: 0o700,
+                uid: self.host.account_lookup().require_uid(&user.entry.name)?,
+                gid: self.host.account_lookup().require_gid(&group)?,
+                times: (0.0, 0.0),
+                flags: None,
+                supposed: None,
+            };
+            let directory = self.host.files().resolve_symlinks(directory)?;
+            self.host.overlay().insert(directory, node);
+        }
+        let cause = format!("the new SSH key of {}", user.entry.name);
+        for path in [file, public] {
+            self.host.mark_content_unknown(Some(&path.to_string_lossy()), &cause);
+        }
+        Ok(())
     }
 
     /// Generates the key pair at `file` with `ssh-keygen`, creating its directory if needed, and
