@@ -185,3 +185,25 @@ fn drift_repeats_modules_unless_they_may_have_secrets() {
     assert!(drift.contains("setting colour") && drift.contains("blue"), "{drift}");
     assert_eq!(project.lines("colour"), ["blue"]);
 }
+
+#[test]
+fn a_module_whose_check_mode_overlooks_its_missing_file_does_not_fail_the_plan() {
+    let project = Project::with_tasks(
+        "
+    - copy: {dest: earlier, content: a}
+    - keyring: {path: '{{ playbook_dir }}/key'}
+    - slurp: {src: '{{ playbook_dir }}/key'}
+      register: key
+    - copy: {dest: out, content: '{{ key.content | b64decode }}'}",
+    );
+    let module = "from ansible.module_utils.basic import AnsibleModule
+module = AnsibleModule({'path': {}}, supports_check_mode=True)
+if not module.check_mode:
+    open(module.params['path'], 'w').write('made')
+module.exit_json(changed=not module.check_mode)
+";
+    project.write("library/keyring.py", module);
+    project.run(0, "plan --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("out"), ["made"]);
+}

@@ -345,3 +345,13 @@ class ActionModule(ActionBase):
         assert_eq!(project.lines("parts/out"), ["port 1"], "{render}");
     }
 }
+
+#[test]
+fn a_saved_plan_lets_an_action_write_what_was_unknown() {
+    let tasks = "\n    - {command: echo later, register: echoed}".to_owned()
+        + &action_task("echoed, stdout");
+    let project = project(false, &tasks);
+    project.run(0, "plan -i hosts.yaml site.yaml --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("action"), ["later"]);
+}

@@ -169,14 +169,25 @@ fn dry_run(
         Err(ModuleError::Failed(_)) if influence > PlanInfluence::None => return Ok(None),
         parsed => parsed?,
     };
-    if outcome.skipped && is_prediction || influence == PlanInfluence::Likely && !host.has_changes()
-    {
+    let is_doubtful = !host.has_changes()
+        && (influence == PlanInfluence::Likely
+            || influence > PlanInfluence::None && names_missing_file(&args.arguments, host));
+    if outcome.skipped && is_prediction || is_doubtful {
         return Ok(None);
     }
     Ok(Some(match influence {
         PlanInfluence::None => outcome,
         _ => Outcome::new().with(UNKNOWN_RESULT_KEY, true),
     }))
+}
+
+/// Returns true if the file that a module should manage does not exist. Some modules report no
+/// change in check mode without looking.
+fn names_missing_file(arguments: &Map, host: &mut Host) -> bool {
+    let text = |name: &str| arguments.get(name).and_then(Value::as_str);
+    let mut paths = ["path", "dest"].into_iter().filter_map(text).map(std::path::Path::new);
+    text("state").is_none_or(|state| state == "present")
+        && paths.any(|path| path.is_absolute() && matches!(host.files().stat(path), Ok(None)))
 }
 
 /// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of

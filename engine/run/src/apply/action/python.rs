@@ -2,7 +2,7 @@
 //! hosts.
 
 use super::dispatch;
-use crate::apply::context::TaskContext;
+use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::check_mode::{
     NOT_IN_CHECK_MODE, applies_all_changes, without_unknown_values,
 };
@@ -50,7 +50,12 @@ pub(crate) async fn run(
         return Err(Box::new(crate::graph::check::stray_text_error(ctx.task)));
     }
     let _permit = ctx.run.limits.python_actions.acquire().await;
-    run_plugin(ctx, scope, plugin, args).await
+    let result = run_plugin(ctx, scope, plugin, args).await?;
+    if result.status == Status::Unknown {
+        // The plugin has not got as far as the files that it may send.
+        calls::update(|call| call.set_content(Value::unknown("content")));
+    }
+    Ok(result)
 }
 
 /// Runs the plugin and handles its requests.
