@@ -412,3 +412,24 @@ fn a_saved_plan_allows_a_run_once_handler_on_any_host_that_may_notify_it_first()
         assert_eq!(marks(&project), expected, "{changed_when}");
     }
 }
+
+#[test]
+fn group_by_keeps_the_order_of_the_play_whichever_host_is_first() {
+    let site = "
+- hosts: c:a:b
+  gather_facts: false
+  strategy: free
+  tasks:
+    - command: sh -c 'until test -e {{ after }}; do sleep 0.01; done'
+    - group_by: {key: joined}
+    - file: {path: '{{ inventory_hostname }}', state: touch}
+- hosts: joined
+  gather_facts: false
+  tasks:
+    - {copy: {dest: order, content: '{{ ansible_play_hosts | join }}'}, run_once: true}
+";
+    let hosts = "a after=b\nb after=hosts\nc after=a\n[all:vars]\nansible_connection=local";
+    let project = Project::new(&[("site.yaml", site), ("hosts", hosts)]);
+    project.run(0, "apply --yes -i hosts");
+    assert_eq!(project.lines("order"), ["cab"]);
+}

@@ -16,6 +16,7 @@ pub(crate) struct InventoryState {
     sources: Vec<String>,
     /// The hosts and groups that tasks have added, in order. They are added again after a refresh.
     additions: Mutex<Vec<InventoryAddition>>,
+    latest_grouping: Mutex<Option<Grouping>>,
     /// In a plan, the additions that are known only after apply.
     possible_members: Mutex<Vec<PossibleMember>>,
     /// In a plan, the hosts that may or may not be in the current play.
@@ -32,8 +33,17 @@ pub(crate) struct InventoryState {
 pub(crate) enum InventoryAddition {
     /// `add_host`: the host, its groups and variables.
     Host(String, Vec<String>, inventory::Vars),
-    /// `group_by`: the host, the group and its parent groups.
-    Group(String, String, Vec<String>),
+    /// `group_by`. The host is placed before the group's last `followers` members.
+    Group { host: String, group: String, parents: Vec<String>, followers: usize },
+}
+
+/// The progress of one `group_by` task. Hosts reach it in any order, but a group must list them in
+/// the play's, or `run_once` would pick another host in each run.
+struct Grouping {
+    task: u32,
+    positions: HashMap<String, usize>,
+    /// The sorted positions of the hosts that each group has gained.
+    members: HashMap<String, Vec<usize>>,
 }
 
 /// A host that an `add_host` or `group_by` may put in groups.
@@ -68,6 +78,7 @@ impl InventoryState {
         InventoryState {
             sources,
             additions: Mutex::default(),
+            latest_grouping: Mutex::default(),
             possible_members: Mutex::default(),
             conditional_hosts: Mutex::default(),
             original: OnceLock::new(),
@@ -92,6 +103,33 @@ impl InventoryState {
     pub(crate) fn add(&self, fleet: &Fleet, addition: InventoryAddition) -> bool {
         let is_new = self.change(fleet, |inventory| addition.apply_to(inventory));
         lock(&self.additions).push(addition);
+        is_new
+    }
+
+    /// Adds one of the hosts of `batch` to a group, for the `group_by` task with this ID. Returns
+    /// true if it was not a member.
+    pub(crate) fn group_by(
+        &self,
+        fleet: &Fleet,
+        (task, batch): (u32, &[String]),
+        host: &str,
+        (group, parents): (String, Vec<String>),
+    ) -> bool {
+        let mut latest = lock(&self.latest_grouping);
+        latest.take_if(|latest| latest.task != task || !latest.positions.contains_key(host));
+        let grouping = latest.get_or_insert_with(|| Grouping {
+            task,
+            positions: batch.iter().cloned().zip(0..).collect(),
+            members: HashMap::new(),
+        });
+        let position = grouping.positions.get(host).copied().unwrap_or(batch.len());
+        let members = grouping.members.entry(group.clone()).or_default();
+        let index = members.partition_point(|other| *other < position);
+        let (host, followers) = (host.to_owned(), members.len() - index);
+        let is_new = self.add(fleet, InventoryAddition::Group { host, group, parents, followers });
+        if is_new {
+            members.insert(index, position);
+        }
         is_new
     }
 
@@ -196,8 +234,13 @@ impl InventoryAddition {
             InventoryAddition::Host(name, groups, vars) => {
                 inventory.add_host(name, groups, vars.clone())
             }
-            InventoryAddition::Group(host, group, parents) => {
-                inventory.add_to_group(host, group, parents)
+            InventoryAddition::Group { host, group, parents, followers } => {
+                let is_new = inventory.add_to_group(host, group, parents);
+                if let Some(group) = inventory.groups.get_mut(group).filter(|_| is_new) {
+                    let last = group.hosts.len() - 1;
+                    group.hosts.move_index(last, last.saturating_sub(*followers));
+                }
+                is_new
             }
         }
     }

@@ -98,9 +98,11 @@ pub(crate) fn group_by(
         .map(|p| Vec::<String>::from_value(p).unwrap_or_default())
         .unwrap_or_else(|| vec!["all".into()]);
     let parents: Vec<String> = parents.into_iter().map(sanitize).collect();
-    let is_new = ctx.run.inventory.add(
+    let is_new = ctx.run.inventory.group_by(
         &ctx.run.fleet,
-        InventoryAddition::Group(ctx.host.to_string(), group.clone(), parents.clone()),
+        (ctx.task_info.id, &ctx.batch.instance.batch),
+        ctx.host,
+        (group.clone(), parents.clone()),
     );
     let mut returns = Map::default();
     returns.insert("add_group".into(), group.into());
