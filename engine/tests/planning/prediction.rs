@@ -306,3 +306,19 @@ fn a_nested_include_is_found_beside_the_template_of_the_task() {
     project.write("templates/nginx/inc/both.j2", "inner");
     assert!(plan_and_apply(&project).contains("content \"log outer\""));
 }
+
+#[test]
+fn a_command_that_runs_in_plans_may_need_a_planned_file() {
+    for command in ["{cmd: bin/tool}", "{cmd: ./tool, chdir: bin}"] {
+        let project = Project::with_tasks(&format!(
+            r##"
+    - file: {{path: bin, state: directory}}
+    - copy: {{dest: bin/tool, content: "#!/bin/sh\necho made", mode: "0755"}}
+    - {{command: {command}, check_mode: false, changed_when: false, register: tool}}
+    - copy: {{dest: out, content: "{{{{ tool.stdout }}}}"}}"##
+        ));
+        project.run(0, "plan --out plan.json");
+        project.run(0, "apply plan.json");
+        assert_eq!(project.lines("out"), ["made"]);
+    }
+}

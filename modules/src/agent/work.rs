@@ -494,9 +494,14 @@ fn execute_request(
             if live && response.changes.iter().any(Change::is_persistent) {
                 retain_applied_changes(find, host, (&module, &args), &mut response.changes);
             }
-            let pending_action = suspended_plan
-                .as_ref()
-                .and_then(|plan| plan.possible_creator_of(HostObject::Other).map(str::to_owned));
+            // The program or directory of a command that could not start may be a planned file.
+            let has_not_started =
+                registry::traits(&module).runs_command && response.changes.is_empty();
+            let pending_action = suspended_plan.as_ref().and_then(|plan| {
+                let has_planned_files = has_not_started && plan.changed_paths().next().is_some();
+                let creator = plan.possible_creator_of(HostObject::Other);
+                creator.or(has_planned_files.then_some("an earlier change")).map(str::to_owned)
+            });
             response.status = match pending_action {
                 Some(what) => Status::Unknown(format!(
                     "{what} is still pending; the task currently fails with: {}",
