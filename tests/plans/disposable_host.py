@@ -96,8 +96,8 @@ class HostSet:
         self.hosts = [Host(directory, f"node-{index}") for index, _ in enumerate(directory.glob("node-*/root"))]
 
     @classmethod
-    def boot(cls, program: Path, count: int, packages: str) -> HostSet:
-        output = call([str(program), "up", str(count), *(["--packages", packages] if packages else [])])
+    def boot(cls, program: Path, count: int, packages: str, kind: str = "plain") -> HostSet:
+        output = call([str(program), "up", str(count), "--kind", kind, *(["--packages", packages] if packages else [])])
         inventory = re.search(r"^inventory file: (.+)$", output, re.MULTILINE)
         if not inventory:
             raise HostError(f"`hosts up` did not print the path of its inventory: {output}")

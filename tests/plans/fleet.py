@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
+import sys
 from pathlib import Path
 
 import apt_proxy
@@ -11,6 +12,8 @@ from disposable_host import Host, call
 from snapshot import WORK_DIR
 
 PROJECT_DIR = f"{WORK_DIR}/project"
+WHEEL_DIR = f"{WORK_DIR}/wheels"
+LATENCY_FILE = f"{WORK_DIR}/latency"
 APT_PROXY_PORT = 31420
 # This user of the host image has passwordless sudo.
 SUDO_USER = "ubuntu"
@@ -59,7 +62,8 @@ class Fleet:
         shutil.copytree(project, copy, symlinks=True)
         copy.chmod(0o755)
         if (project / "inventory.ini").is_file():
-            self.inventory, self._inventory_text = "inventory.ini", (project / "inventory.ini").read_text()
+            self.inventory, self._inventory_text = "inventory.ini", self._with_addresses((project / "inventory.ini").read_text())
+            (copy / "inventory.ini").write_text(self._inventory_text)
         else:
             connection = " ansible_connection=local" if self.is_local else ""
             (self.controller.root / self.inventory[1:]).write_text("".join(f"{host.name}{connection}\n" for host in self.managed))
@@ -70,6 +74,24 @@ class Fleet:
             port = start_proxy(self.controller, gateway)
             for host in self.managed:
                 use_proxy(host, gateway, port)
+
+    def _with_addresses(self, text: str) -> str:
+        for address, name in re.findall(r"^(\S+)\s+(node-\d+)$", (self.controller.root / "etc/hosts").read_text(), re.MULTILINE):
+            text = text.replace(f"{{{name}}}", address)
+        return text
+
+    def download_wheels(self, requirements: list[str]) -> None:
+        options = ["-q", "--no-deps", "--only-binary=:all:", "--ignore-requires-python", "-d", str(self.controller.root / WHEEL_DIR[1:])]
+        call([sys.executable, "-m", "pip", "download", *options, *requirements])
+
+    def add_slow_link(self) -> None:
+        """Send the controller's SSH connections through slow_link.py."""
+        shutil.copy(Path(__file__).with_name("slow_link.py"), self.controller.root / WORK_DIR[1:])
+        (self.controller.root / "root/.ssh/config").write_text(f"ProxyCommand python3 -IS {WORK_DIR}/slow_link.py %h %p {LATENCY_FILE}\n")
+        self.set_latency(0)
+
+    def set_latency(self, milliseconds: int) -> None:
+        (self.controller.root / LATENCY_FILE[1:]).write_text(str(milliseconds))
 
     def _authorize_controller(self) -> None:
         """Give the controller a key of its own, because the harness's key also opens the hosts of every other set."""

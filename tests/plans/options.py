@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
@@ -27,6 +28,8 @@ def parse_arguments(argv: list[str], description: str) -> argparse.Namespace:
     add("playbook", nargs="?", help="playbook, relative to the project")
     add("--env", action="append", default=[], metavar="NAME=VALUE", help="environment variable for engine and the scripts (repeatable)")
     add("--packages", default="", metavar="A,B", help="Debian packages to add to the host image, which has no Python by default")
+    add("--kind", default="plain", help="kind of host, as for `hosts up` (default: %(default)s)")
+    add("--pip", action="append", default=[], metavar="NAME==VERSION", help="install a pure wheel on the controller, without its dependencies")
     add("--bin", type=Path, default=default_bin_dir(), metavar="DIR", help="engine programs (default: $ENGINE_BIN_DIR or target/*/quick)")
     add("--hosts-program", type=Path, metavar="PATH", help="the `hosts` program (default: in --bin, else in target/*/quick)")
     add("--output", type=Path, metavar="DIR", help="directory for logs, plans and result.json (default: a new temporary directory)")
@@ -35,6 +38,10 @@ def parse_arguments(argv: list[str], description: str) -> argparse.Namespace:
     add("--sudo", action="store_true", help="log in as the user `ubuntu` and pass `--become` (implies --hosts 1)")
     add("--repair", metavar="COMMAND", help="expect the first apply to fail, run COMMAND like prepare.sh, then plan and apply again")
     add("--break", dest="damage", metavar="COMMAND", help="with --repair, run COMMAND between the first plan and its apply")
+    add("--then", metavar="PLAYBOOK", help="the playbook for hosts that are already configured, if it is another one")
+    add("--ansible", action="store_true", help="then run the controller's `ansible-playbook --diff`, and fail if it shows a diff")
+    add("--volatile", type=re.compile, metavar="REGEX", help="with --ansible, the diff lines or tasks that change in every run")
+    add("--bench", action="store_true", help="then time engine, Ansible and Mitogen on the configured hosts, at 0 and 50 ms")
     add("--observe", action="store_true", help="finally compare `engine plan --observe` with what another apply changes, and time both")
     add("--plain", action="store_true", help="run `engine apply --yes` without a plan, to check that the playbook works")
     add("--prune", action="store_true", help="finally apply again with `--prune`; apply-prune.log shows what it removed")
@@ -68,4 +75,6 @@ def parse_arguments(argv: list[str], description: str) -> argparse.Namespace:
     if args.undo and (args.repair or args.observe) or args.plain and args.repair:
         parser.error("--undo cannot be combined with --repair or --observe, nor --plain with --repair")
     args.hosts = args.hosts or int(args.sudo)
+    if args.bench and not (args.ansible and args.hosts):
+        parser.error("--bench requires --ansible and --hosts")
     return args

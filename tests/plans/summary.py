@@ -18,6 +18,8 @@ HEADINGS = {
     "unplanned_accounts": "Changes to users and groups that the plan does not list",
     "not_verified": "Planned changes that could not be verified",
     "side_effects": "Possibly from approved commands, package scripts or services",
+    "ansible_diffs": "FAILURE: tasks for which Ansible shows a diff",
+    "ansible_changes": "Tasks that Ansible reports as changed",
     "not_restored": "FAILURE: differences that the undo does not list",
     "listed_by_undo": "Differences that the undo lists",
     "observed_but_not_applied": "Entries of the observed plan that the next apply did not carry out",

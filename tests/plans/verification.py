@@ -12,9 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import apply_output
+import oracle
 from comparison import compare
 from disposable_host import Host, HostError
-from fleet import PROJECT_DIR, SUDO_USER, Fleet
+from fleet import PROJECT_DIR, SUDO_USER, WHEEL_DIR, Fleet
 from observation import compare_with_next_apply
 from snapshot import WORK_DIR, Snapshot, changed_paths
 from undo_leftovers import LIST_FIREWALL, leftovers
@@ -27,6 +28,17 @@ PARTIAL_UNDO_EXIT_CODE = 2
 # A saved plan records every option except those of these two kinds.
 VARIABLE_OPTIONS = ("-e", "--extra-vars")
 PASSWORD_OPTIONS = ("--vault-password-file", "--vault-id", "--become-password-file")
+# Collections are not compiled, because Ansible does not read their bytecode.
+INSTALL_WHEELS = f"""
+pip install -q --root-user-action ignore --break-system-packages --no-index --no-deps --no-compile {WHEEL_DIR}/*
+python3 -m compileall -qq -x ansible_collections /usr/local/lib || true
+"""
+MITOGEN = "mitogen==0.3.54"
+WITH_MITOGEN = """
+plugins=$(python3 -c 'import ansible_mitogen; print(ansible_mitogen.__path__[0])')/plugins/strategy
+ANSIBLE_STRATEGY=mitogen_linear ANSIBLE_STRATEGY_PLUGINS=$plugins exec "$@"
+"""
+LATENCIES_MS = (0, 50)
 
 
 def select_options(engine_args: list[str], options: tuple[str, ...]) -> list[str]:
@@ -64,6 +76,7 @@ class Verification:
         self.output: Path = args.output
         # The arguments of an apply without a saved plan.
         self.apply_args = [args.playbook, *(arg for arg in args.engine_args if arg != "--observe")]
+        self.converged_args = [args.then or args.playbook, *self.apply_args[1:]]
 
     @property
     def target(self) -> list[str]:
@@ -124,6 +137,12 @@ class Verification:
 
     def prepare(self) -> bool:
         self.fleet.set_up(self.args.bin, self.args.project)
+        if self.args.bench:
+            self.fleet.add_slow_link()
+        if requirements := self.args.pip + [MITOGEN] * self.args.bench:
+            self.fleet.download_wheels(requirements)
+            if not self.require(self.fleet.controller, "pip", ["bash", "-ec", INSTALL_WHEELS]):
+                return False
         script = self.args.project / "prepare-hosts.sh"
         for host in self.fleet.managed:
             # Images with extra packages have no package lists.
@@ -133,9 +152,13 @@ class Verification:
                 raise HostError(f"`apt-get update` failed; see {stage}.log")
             if script.is_file() and not self.require(host, self.host_stage(host, "prepare-hosts"), ["bash", "-ec", script.read_text()]):
                 return False
-        script = self.args.project / "prepare.sh"
-        command = ["./prepare.sh"] if os.access(script, os.X_OK) else ["bash", "-e", "prepare.sh"]
-        return not script.is_file() or self.require(self.fleet.controller, "prepare", command)
+        return self.run_script("prepare")
+
+    def run_script(self, stage: str) -> bool:
+        """Run the project's script for a stage on the controller, if there is one. Return false if it fails."""
+        script = self.args.project / f"{stage}.sh"
+        command = [f"./{script.name}"] if os.access(script, os.X_OK) else ["bash", "-e", script.name]
+        return not script.is_file() or self.require(self.fleet.controller, stage, command)
 
     def run(self) -> None:
         if not self.prepare():
@@ -147,9 +170,33 @@ class Verification:
             return
         if not (self.plain_apply("apply") if self.args.plain else self.verify_saved_plan()):
             return
+        self.run_script("check")
         self.verify_ledger()
         if self.args.observe:
             self.verify_observed_plan()
+        if self.args.ansible and self.compare_with_ansible() and self.args.bench:
+            self.time_converged_runs()
+
+    def ansible_command(self) -> list[str]:
+        return ["env", "ANSIBLE_PIPELINING=1", "ansible-playbook", *self.target, *self.converged_args]
+
+    def compare_with_ansible(self) -> bool:
+        """Return whether Ansible ran to the end."""
+        if not self.require(self.fleet.controller, "ansible", [*self.ansible_command(), "--diff"]):
+            return False
+        findings = oracle.parse(self.read_log("ansible"), self.args.volatile)
+        self.result.update(dataclasses.asdict(findings))
+        if findings.ansible_diffs:
+            self.fail("compare-with-ansible")
+        return True
+
+    def time_converged_runs(self) -> None:
+        """Add a stage for each program and latency. Mitogen cannot run every project, so its failure is only shown."""
+        for latency in LATENCIES_MS:
+            self.fleet.set_latency(latency)
+            self.require(self.fleet.controller, f"ansible-{latency}ms", self.ansible_command())
+            self.run_stage(self.fleet.controller, f"mitogen-{latency}ms", ["bash", "-ec", WITH_MITOGEN, "bash", *self.ansible_command()])
+            self.require(self.fleet.controller, f"engine-{latency}ms", [ENGINE, "apply", "--yes", *self.target, *self.converged_args])
 
     def firewall_rules(self, host: Host, stage: str) -> str:
         stage = self.host_stage(host, stage)
@@ -225,18 +272,18 @@ class Verification:
             return False
         if self.result["missing"] or self.result["unexplained"] or self.result["omitted"]:
             self.fail("compare")
-        code, second_plan = self.plan("second-plan", [self.args.playbook, *self.args.engine_args])
+        code, second_plan = self.plan("second-plan", [self.converged_args[0], *self.args.engine_args])
         if code == 0 and second_plan:
             self.result["second_plan_changes"] = count_entries(second_plan)
         return True
 
     def verify_observed_plan(self) -> None:
         before = self.snapshots()
-        code, plan = self.plan("observed-plan", ["--observe", *self.apply_args])
+        code, plan = self.plan("observed-plan", ["--observe", *self.converged_args])
         for host, after in self.snapshots().items():
             self.record(host, {"changed_during_observed_plan": changed_paths(before[host], after)})
         if code != 0 or not plan:
             self.fail("observed-plan")
-        elif self.plain_apply("converged-apply", "-v"):
+        elif self.require(self.fleet.controller, "converged-apply", [ENGINE, "apply", "--yes", "-v", *self.target, *self.converged_args]):
             output = apply_output.parse(self.read_log("converged-apply"))
             self.result.update(dataclasses.asdict(compare_with_next_apply(plan, output)))

@@ -5,9 +5,10 @@ engine always runs inside a test host. By default it manages that host, node-0, 
 it manages node-0 to node-(N-1) over SSH from one more host, which logs in with the key /root/.ssh/id_ed25519.
 Arguments after `--` are passed to `engine plan`. The project may contain these files:
 
-    inventory.ini     names the hosts as `node-0`, or as `NAME ansible_host=node-0`
+    inventory.ini     names the hosts as `node-0`, or as `NAME ansible_host=node-0`; `{node-0}` stands for the host's address
     prepare-hosts.sh  runs on each managed host before the first plan
     prepare.sh        then runs on the controller, in the project
+    check.sh          runs there after the apply, and fails if the result does not work
 
 Exits with 0 if the plan and its apply succeeded, the comparison found nothing and `engine drift` is silent, with 1 if not,
 and with 2 for invalid usage or if a host could not be set up. Changes in the second plan, and differences that `--observe`
@@ -47,7 +48,7 @@ def main() -> int:
     started = time.monotonic()
     result = new_result(args)
     try:
-        host_set = HostSet.boot(args.hosts_program, args.hosts + 1, args.packages)
+        host_set = HostSet.boot(args.hosts_program, args.hosts + 1, args.packages, args.kind)
         try:
             Verification(args, Fleet(host_set.hosts), result).run()
         finally:

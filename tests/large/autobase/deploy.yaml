@@ -1,0 +1,1 @@
+- import_playbook: vitabaks.autobase.deploy_pgcluster

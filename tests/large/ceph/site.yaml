@@ -1,0 +1,1 @@
+- import_playbook: upstream/site.yml.sample

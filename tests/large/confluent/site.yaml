@@ -1,0 +1,1 @@
+- import_playbook: confluent.platform.all

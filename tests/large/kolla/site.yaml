@@ -1,0 +1,1 @@
+- import_playbook: /usr/local/share/kolla-ansible/ansible/site.yml
