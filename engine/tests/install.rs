@@ -183,6 +183,7 @@ fn ignored_failure_keeps_its_pin() {
     );
     let output = project.run_as("ansible-galaxy", "install -r requirements.yml --ignore-errors");
     assert!(output.code == 0 && output.err.contains("acme.tools"), "{}", output.err);
+    assert!(!output.out.contains("All requested collections"), "{}", output.out);
     assert_eq!(project.read("requirements.lock"), lock);
 }
 

@@ -201,7 +201,7 @@ fn install(
                 Err(errors) => return Err(errors),
             }
         }
-        print(&install_report(&all, requested_kinds));
+        print(&install_report(&all, requested_kinds, has_failed));
         if let (Some(path), Some(existing_lock)) = (lock, existing_lock) {
             let mut after = Lock::of(all.iter().map(|result| &result.package));
             // Keep the lock entries of a kind that was not requested. After a failure, also keep
@@ -237,7 +237,11 @@ fn install_together(
 
 /// Formats the outcome in the wording of `ansible-galaxy`, which other tools parse. The flags
 /// indicate whether roles and collections were requested.
-fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> String {
+fn install_report(
+    all: &[InstallResult],
+    [roles, collections]: [bool; 2],
+    has_failed: bool,
+) -> String {
     let mut text = String::new();
     let results_of_kind = |kind: Kind| all.iter().filter(move |result| result.package.kind == kind);
     if roles {
@@ -266,7 +270,7 @@ fn install_report(all: &[InstallResult], [roles, collections]: [bool; 2]) -> Str
         let newly_installed: Vec<&InstallResult> = results_of_kind(Kind::Collection)
             .filter(|result| result.outcome != Outcome::Kept)
             .collect();
-        if newly_installed.is_empty() {
+        if newly_installed.is_empty() && !has_failed {
             text.push_str("Nothing to do. All requested collections are already installed. If you want to reinstall them, consider using `--force`.\n");
         }
         for result in newly_installed {
