@@ -45,7 +45,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(path) => {
             host.with_path_info(&path, Outcome::new().with("path", path.display().to_string()))
         }
-        None => Ok(Outcome::new().with_unknown("path")),
+        None => {
+            let unknown_names = ["path", "uid", "gid", "owner", "group", "mode", "size"];
+            let outcome = Outcome::new().with("state", args.state.word());
+            Ok(unknown_names.into_iter().fold(outcome, Outcome::with_unknown))
+        }
     }
 }
 
@@ -60,11 +64,19 @@ mod tests {
         let mut harness = ModuleHarness::new();
         let args = json!({"path": "/scratch", "suffix": ".x"});
         let planned = harness.run(false, &MODULE, args.clone());
-        assert!(planned.result.unwrap().returns.get("path").unwrap().first_unknown().is_some());
+        let returns = planned.result.unwrap().returns;
+        assert!(returns.get("path").unwrap().first_unknown().is_some());
         assert!(harness.tree().is_empty());
         let (first, changes) = harness.apply(&MODULE, args.clone());
         let (second, _) = harness.apply(&MODULE, args);
         assert_eq!(planned.changes, changes);
+        assert_eq!(returns.get("state"), first.returns.get("state"));
+        assert!(
+            first
+                .returns
+                .keys()
+                .all(|name| returns.contains_key(name) || *name == "secontext".into())
+        );
         assert_ne!(return_value_text(&first, "path"), return_value_text(&second, "path"));
         assert!(
             return_value_text(&first, "path").ends_with(".x")
