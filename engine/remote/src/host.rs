@@ -44,9 +44,16 @@ pub(crate) struct Host {
 impl Host {
     /// Creates a host that is not connected yet. `same_host` is the same host over another
     /// connection, with which it shares the plan's overlay.
-    pub(crate) fn new(connection: Connection, same_host: Option<&Host>) -> Host {
-        let overlay_holders =
-            same_host.map(|host| host.overlay_holders.clone()).unwrap_or_default();
+    pub(crate) fn new(
+        connection: Connection,
+        same_host: Option<&Host>,
+        controller_overlays: &Arc<OverlayHolders>,
+    ) -> Host {
+        let overlay_holders = match same_host {
+            Some(host) => host.overlay_holders.clone(),
+            None if connection.host == "localhost" => controller_overlays.clone(),
+            None => Arc::new(OverlayHolders::inheriting(controller_overlays.clone())),
+        };
         Host {
             connection,
             transport: SharedOnce::default(),

@@ -322,3 +322,19 @@ fn a_command_that_runs_in_plans_may_need_a_planned_file() {
         assert_eq!(project.lines("out"), ["made"]);
     }
 }
+
+#[test]
+fn a_local_task_of_another_host_sees_what_was_planned_for_localhost() {
+    let site = "
+- hosts: localhost
+  gather_facts: false
+  tasks: [{file: {path: keys, state: directory}}]
+- hosts: web
+  gather_facts: false
+  tasks: [{copy: {dest: 'keys/{{ inventory_hostname }}', content: key}, connection: local}]
+";
+    let project = Project::new(&[("site.yaml", site), ("hosts", "[web]\na\nb\n")]);
+    project.run(0, "plan -i hosts --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!([project.lines("keys/a"), project.lines("keys/b")], [["key"], ["key"]]);
+}
