@@ -454,6 +454,9 @@ impl Raft {
                             commit,
                         )
                     })
+                } else if to < self.id {
+                    // The sender has not yet dropped an earlier member at this address.
+                    Ok(false)
                 } else {
                     exit_with_error(&format!(
                         "the cluster added this node as {to}, but it was started as {}",
