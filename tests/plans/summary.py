@@ -24,10 +24,11 @@ HEADINGS = {
     "listed_by_undo": "Differences that the undo lists",
     "observed_but_not_applied": "Entries of the observed plan that the next apply did not carry out",
     "applied_but_not_observed": "Changes of the next apply that the observed plan does not list",
+    "changed_during_repaired_plan": "Paths that changed during the plan after the repair, possibly because of running services",
     "changed_during_observed_plan": "Paths that changed during the observed plan, possibly because of running services",
 }
 # These lists may contain thousands of paths. All others are printed in full.
-SHORTENED = {"from_allowance", "side_effects", "listed_by_undo", "changed_during_observed_plan"}
+SHORTENED = {"from_allowance", "side_effects", "listed_by_undo", "changed_during_repaired_plan", "changed_during_observed_plan"}
 
 
 def print_summary(result: dict[str, Any], output: Path, label: str) -> None:

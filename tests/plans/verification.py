@@ -232,8 +232,10 @@ class Verification:
         fresh = self.snapshots()
         code, plan = self.plan(f"{prefix}plan", [self.args.playbook, *self.args.engine_args])
         before = self.snapshots()
+        # After a failed apply, the services that it has started change files too.
+        key = "changed_during_repaired_plan" if self.args.repair and not prefix else "changed_by_plan"
         for host in fresh:
-            self.record(host, {"changed_by_plan": changed_paths(fresh[host], before[host])})
+            self.record(host, {key: changed_paths(fresh[host], before[host])})
         if plan:
             self.result.update(entries=count_entries(plan), unknown=plan["totals"]["unknown"], totals=plan["totals"])
         if code != 0 or not plan:
