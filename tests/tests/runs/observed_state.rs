@@ -197,3 +197,17 @@ fn dnf_upgrades_the_packages_that_a_pattern_selects() {
     Site::new(&hosts).assert_converges(json!([{"dnf": {"name": ["ssl-*", "db >= 1", "none-*"], "state": "latest", "update_only": true, "disable_gpg_check": true}}]));
     assert_eq!(hosts.sh(0, "rpm -qa | sort"), "db-2-1.noarch\nssl-lib-2-1.noarch\n");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_saved_plan_may_remove_what_a_new_service_leaves_in_a_new_directory() {
+    let hosts = Hosts::for_test(1, &[]);
+    let unit = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=touch /data/shop/backup /data/shop/kept\n";
+    Site::new(&hosts).assert_converges(json!([
+        {"file": {"path": "/data/shop", "state": "directory"}},
+        {"copy": {"dest": "/etc/systemd/system/filler.service", "content": unit}},
+        {"systemd": {"name": "filler", "state": "started", "daemon_reload": true}},
+        {"file": {"path": "/data/shop/backup", "state": "absent"}},
+    ]));
+    assert_eq!(hosts.sh(0, "ls /data/shop"), "kept\n");
+}

@@ -54,18 +54,28 @@ impl Files<'_> {
     }
 
     /// In a plan, expects a missing path to exist if a package that was not read may install its
-    /// directory. Call it before removing the path, because an apply refuses an unlisted removal.
+    /// directory, or a started service may fill it. Call it before removing the path, because an
+    /// apply refuses an unlisted removal.
     ///
     /// # Errors
     /// Fails on an I/O error.
     #[doc(hidden)]
     pub fn expect_in_package_directory(&mut self, path: &Path) -> Result<(), ModuleError> {
-        if !self.host.overlay.installs_packages() || !self.remains_missing(path)? {
+        let starts_service = self.host.overlay.starts_any_service();
+        if !(self.host.overlay.installs_packages() || starts_service)
+            || !self.remains_missing(path)?
+        {
             return Ok(());
         }
         let resolved = self.resolve(path, false)?;
         let overlay = &mut self.host.overlay;
-        if overlay.is_absence_a_guess(&resolved)
+        let is_new = |parent: &Path| {
+            matches!(overlay.lookup(parent), OverlayEntry::Present(_)) && !parent.exists()
+        };
+        let is_untouched = !overlay.nodes.contains_key(&resolved);
+        if starts_service && is_untouched && resolved.parent().is_some_and(is_new) {
+            overlay.unknown_content.insert(resolved, "a service that the plan starts".to_owned());
+        } else if overlay.is_absence_a_guess(&resolved)
             && resolved.parent().is_some_and(|parent| overlay.may_be_package_directory(parent))
         {
             overlay.unknown_content.insert(resolved, ANY_PACKAGE.to_owned());
