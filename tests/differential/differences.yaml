@@ -10,7 +10,7 @@
   keys: ["*.diff", "*.diff.*"]
   reason: Diffs are for display. engine returns `diff` in its own format, if `--diff` or the keyword requests it.
 - module: "*"
-  keys: ["*.msg", "*.stdout", "*.stderr", "*.stdout_lines*", "*.stderr_lines*", "*.rc", "*.cmd"]
+  keys: ["*.msg", "*.stdout", "*.stderr", "*.stdout_lines*", "*.stderr_lines*", "*.rc", "*.cmd", "*.cmd.*"]
   failing: true
   reason: engine uses its own error messages and includes the program's output; the test only checks that both fail.
 - module: "*"

@@ -68,7 +68,7 @@ def plan_rows(plan: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, dict[
 
 def machine_rows(plan: dict[str, Any], names: set[str]) -> list[tuple[dict[str, Any], dict[str, Any]]]:
     """Return each task that runs on the machine with these inventory names, and its result."""
-    return [(task, row) for task, host, row in plan_rows(plan) if row.get("delegate", host) in names]
+    return [(task, row) for task, host, row in plan_rows(plan) if row.get("delegate", host) in {*names, "(known after apply)"}]
 
 
 def row_entries(task: dict[str, Any], row: dict[str, Any]) -> Iterator[Entry]:

@@ -5,6 +5,8 @@ use serde_json::json;
 use tests::Hosts;
 use tests::hosts::Kind;
 
+const APPLY: &str = "apply --yes -i hosts.yaml";
+
 fn start() -> (Hosts, Site) {
     let hosts = Hosts::for_test_on(Kind::Dnf, 1, &[]);
     hosts.sh(0, "dnf -q makecache");
@@ -32,7 +34,7 @@ fn patching_rotates_kernels_and_replaces_obsolete_packages() {
         "kernel-3 kernel-4 lib-1 modern-2"
     );
 
-    site.apply_saved_plan(&json!([{"dnf": {"name": "kernel-2"}}]));
+    site.run(&json!([{"dnf": {"name": "kernel-2"}}]), APPLY, 0);
     assert_eq!(installed(&hosts, "kernel"), "kernel-3 kernel-4");
     site.apply_saved_plan(&json!([{"dnf": {"name": "kernel-2", "allow_downgrade": true}}]));
     assert_eq!(installed(&hosts, "kernel"), "kernel-2 kernel-3 kernel-4");
@@ -44,12 +46,12 @@ fn a_pin_downgrades_and_an_excluded_package_is_not_the_latest() {
     let (hosts, site) = start();
     for (pin, expected) in [("db-2", "db-3"), ("db-2*", "db-2"), ("db = 2", "db-2")] {
         hosts.sh(0, "dnf -qy upgrade db");
-        site.apply_saved_plan(&json!([{"dnf": {"name": pin}}]));
+        site.run(&json!([{"dnf": {"name": pin}}]), APPLY, 0);
         assert_eq!(installed(&hosts, "db"), expected, "{pin}");
     }
     let task = json!({"dnf": {"name": ["db", "ssl-libs"], "state": "latest", "exclude": "db"}});
     site.assert_fails(task, "cannot upgrade db");
-    site.apply_saved_plan(&json!([{"dnf": {"name": "db", "state": "latest", "disablerepo": "*"}}]));
+    site.run(&json!([{"dnf": {"name": "db", "state": "latest", "disablerepo": "*"}}]), APPLY, 0);
     assert_eq!(installed(&hosts, "db ssl-libs"), "db-2 ssl-libs-1");
 }
 
