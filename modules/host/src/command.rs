@@ -1,5 +1,6 @@
 //! Runs processes on the host and captures their results.
 
+pub(crate) mod absent_variables;
 pub(crate) mod fork_server;
 pub(crate) mod gate;
 mod streams;
@@ -393,7 +394,7 @@ fn set_environment(
     command: &Command,
     context: &CommandContext<'_>,
 ) {
-    for name in crate::processes::session::absent_variables() {
+    for name in absent_variables::get() {
         process.env_remove(name);
     }
     process.env("PATH", with_standard_directories(std::env::var_os("PATH").unwrap_or_default()));

@@ -283,7 +283,7 @@ impl Host {
             insert_fact(facts, "user_dir", user.home);
             insert_fact(facts, "user_shell", user.shell);
         }
-        let absent = crate::processes::session::absent_variables();
+        let absent = crate::command::absent_variables::get();
         let mut environment: Map = std::env::vars_os()
             .filter(|(name, _)| absent.iter().all(|absent| name != absent.as_str()))
             .map(|(k, v)| (Value::str(k.to_string_lossy()), Value::str(v.to_string_lossy())))

@@ -26,7 +26,7 @@ impl Host {
             .find(|(n, _)| n == name)
             .map(|(_, v)| v.clone())
             .or_else(|| {
-                let is_absent = super::session::absent_variables().iter().any(|it| it == name);
+                let is_absent = crate::command::absent_variables::get().iter().any(|it| it == name);
                 std::env::var(name).ok().filter(|_| !is_absent)
             })
     }

@@ -1,5 +1,6 @@
 //! Switches the agent between its own session and that of a task with other `become` settings.
 
+use crate::command::absent_variables;
 use crate::files::system::{set_umask, umask};
 use protocol::wire::Session;
 use std::path::{Path, PathBuf};
@@ -13,8 +14,6 @@ struct OtherSession {
     own_umask: u32,
     /// The variables that the agent lacks, or has with another value.
     added_variables: Vec<(String, String)>,
-    /// The agent's variables that the session lacks.
-    absent_variables: Vec<String>,
 }
 
 fn current() -> MutexGuard<'static, Option<OtherSession>> {
@@ -27,6 +26,7 @@ pub fn enter_session(session: Option<&Session>) {
     if let Some(OtherSession { own_directory, own_umask, .. }) = current.take() {
         own_directory.as_deref().into_iter().for_each(change_directory);
         set_umask(own_umask);
+        absent_variables::set(Vec::new());
     }
     let Some(Session { directory, umask: session_umask, variables }) = session else { return };
     let own_names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
@@ -35,10 +35,9 @@ pub fn enter_session(session: Option<&Session>) {
         own_directory: std::env::current_dir().ok(),
         own_umask: umask(),
         added_variables: variables.iter().filter(is_added).cloned().collect(),
-        absent_variables: own_names
-            .filter(|own| variables.iter().all(|(name, _)| name != own))
-            .collect(),
     });
+    let is_absent = |own: &String| variables.iter().all(|(name, _)| name != own);
+    absent_variables::set(own_names.filter(is_absent).collect());
     change_directory(directory);
     set_umask(*session_umask);
 }
@@ -48,11 +47,6 @@ fn change_directory(directory: &Path) {
     if let Err(error) = std::env::set_current_dir(directory) {
         tracing::debug!(directory = %directory.display(), %error, "staying in the current directory");
     }
-}
-
-/// Returns the names of the agent's variables that the current task must not inherit.
-pub(crate) fn absent_variables() -> Vec<String> {
-    current().iter().flat_map(|session| session.absent_variables.clone()).collect()
 }
 
 /// Returns the session's variables followed by a task's, which take precedence.
