@@ -23,7 +23,7 @@ const COMMAND_VARIABLES: [&str; 3] = ["SUDO_COMMAND", "_", "b"];
 
 /// The session of the latest request. It is read again after any other, which may edit a profile.
 pub(super) struct LatestSession {
-    user: Option<Become>,
+    user: Become,
     is_for_apply: bool,
     session: Session,
 }
@@ -38,19 +38,21 @@ impl Host {
         request: &mut Request,
     ) -> Result<()> {
         let latest = lock(&self.latest_session).take();
-        if is_same_way(agent.started_as.as_ref(), user) && !user.is_some_and(starts_login_shell) {
+        // The login user's agent runs a task only if there is nobody else to become.
+        let Some((started_as, user)) = agent.started_as.as_ref().zip(user) else { return Ok(()) };
+        if is_same_way(started_as, user) && !starts_login_shell(user) {
             return Ok(());
         }
         let is_for_apply = request.mode == Mode::Apply;
         let session = match latest {
-            Some(latest) if latest.user.as_ref() == user && latest.is_for_apply == is_for_apply => {
+            Some(latest) if latest.user == *user && latest.is_for_apply == is_for_apply => {
                 latest.session
             }
-            _ => self.boxed_read_session(shared, agent, user).await?,
+            _ => self.boxed_read_session(shared, started_as, user).await?,
         };
         request.session = Some(Box::new(session.clone()));
         *lock(&self.latest_session) =
-            Some(LatestSession { user: user.cloned(), is_for_apply, session });
+            Some(LatestSession { user: user.clone(), is_for_apply, session });
         Ok(())
     }
 
@@ -58,26 +60,26 @@ impl Host {
     fn boxed_read_session<'a>(
         self: &'a Arc<Self>,
         shared: &'a Arc<Shared>,
-        agent: &'a Agent,
-        user: Option<&'a Become>,
+        started_as: &'a Become,
+        user: &'a Become,
     ) -> BoxFuture<'a, Result<Session>> {
-        Box::pin(self.read_session(shared, agent, user))
+        Box::pin(self.read_session(shared, started_as, user))
     }
 
     /// Fails if the settings give other credentials than the agent has, which it cannot take on.
     async fn read_session(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
-        agent: &Agent,
-        user: Option<&Become>,
+        started_as: &Become,
+        user: &Become,
     ) -> Result<Session> {
         let (credentials, session) = self.describe_session(shared, user).await?;
-        if !is_same_way(agent.started_as.as_ref(), user) {
-            let (of_agent, _) = self.describe_session(shared, agent.started_as.as_ref()).await?;
+        if !is_same_way(started_as, user) {
+            let (of_agent, _) = self.describe_session(shared, started_as).await?;
             if credentials != of_agent {
                 let summary = format!(
                     "the task's become settings give `{}` other credentials than those of an earlier task on {}",
-                    agent.user,
+                    user.user,
                     self.name()
                 );
                 let error = Diagnostic::new(Kind::Failed, summary)
@@ -95,10 +97,10 @@ impl Host {
     async fn describe_session(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
-        user: Option<&Become>,
+        user: &Become,
     ) -> Result<(String, Session)> {
         tracing::debug!(host = self.name(), "reading the environment of a task's become settings");
-        let output = self.run_raw(shared, user, DESCRIBE_SESSION).await?;
+        let output = self.run_raw(shared, Some(user), DESCRIBE_SESSION).await?;
         parse(&decode_lossless(&output.stdout)).filter(|_| output.success()).ok_or_else(|| {
             let summary = format!("cannot read the become user's environment on {}", self.name());
             Box::new(Diagnostic::new(Kind::Failed, summary).note(output.stderr_text()))
@@ -119,9 +121,8 @@ fn parse(description: &str) -> Option<(String, Session)> {
     Some((credentials, Session { directory, umask, variables: variables.collect() }))
 }
 
-fn is_same_way(a: Option<&Become>, b: Option<&Become>) -> bool {
-    let [a, b] = [a, b].map(|user| user.map(|user| (&user.method, &user.exe, &user.flags)));
-    a == b
+fn is_same_way(a: &Become, b: &Become) -> bool {
+    (&a.method, &a.exe, &a.flags) == (&b.method, &b.exe, &b.flags)
 }
 
 /// Returns true for settings such as `sudo -i` and `su -`.
