@@ -38,10 +38,13 @@ fn each_task_gets_the_session_of_its_own_become_settings() {
     };
     let (plain, login) = (task(""), task("become_flags: -i"));
     let su = task("become_method: su, become_exe: sudo su -");
+    let jobs = task("become_flags: -i, async: 20, poll: 1") + &task("async: 20, poll: 1");
     let edit = "\n- {lineinfile: {path: /root/.profile, line: export MARK=2}, become: true}";
     let (without_profile, with_profile) = ("/home/ubuntu none 0077", "/root 1 0027");
     for (tasks, expected) in [
         (format!("{plain}{login}{plain}"), [without_profile, with_profile, without_profile]),
+        (format!("{plain}{jobs}"), [without_profile, with_profile, without_profile]),
+        (format!("{login}{jobs}"), [with_profile, with_profile, without_profile]),
         (format!("{su}{plain}{su}"), [with_profile, without_profile, with_profile]),
         (format!("{login}{edit}{login}{plain}"), [with_profile, "/root 2 0027", without_profile]),
     ] {

@@ -3,8 +3,9 @@
 //! Ansible's format.
 
 use super::python::parse_cached_libraries;
+use super::session::with_session_variables;
 use crate::Host;
-use crate::command::{io_error_message, systemd_scope};
+use crate::command::{absent_variables, io_error_message, systemd_scope};
 use crate::review::job::JobPermit;
 use protocol::change::Change;
 use protocol::messages;
@@ -131,7 +132,11 @@ impl Job {
             .args(["agent", "--job"])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
-            .stderr(Stdio::null());
+            .stderr(Stdio::null())
+            .envs(with_session_variables(Vec::new()));
+        for name in absent_variables::get() {
+            process.env_remove(name);
+        }
         let new_session = || rustix::process::setsid().map(drop).map_err(io::Error::from);
         // SAFETY: Only async-signal-safe calls are allowed between fork and exec. The closure makes
         // one plain system call. It is needed because all processes in a session are terminated
