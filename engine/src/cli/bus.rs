@@ -4,7 +4,7 @@
 pub(super) mod enroll;
 
 use super::exit::CommandResult;
-use super::setup::session::runtime;
+use super::setup::runtime::runtime;
 use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 use terminal::output::{eprint, print};

@@ -9,7 +9,8 @@ use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlanningOptions, PlaybookOptions, ProfileOptions,
     PruneOptions, TargetOptions,
 };
-use super::setup::session::{Session, runtime};
+use super::setup::runtime::runtime;
+use super::setup::session::Session;
 use super::undo;
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE,

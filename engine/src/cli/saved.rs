@@ -7,7 +7,8 @@ use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
     VaultOptions,
 };
-use super::setup::session::{Session, runtime};
+use super::setup::runtime::runtime;
+use super::setup::session::Session;
 use super::undo;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;

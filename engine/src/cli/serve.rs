@@ -6,7 +6,7 @@ mod plans;
 mod takeover;
 
 use super::exit::CommandResult;
-use super::setup::session::runtime;
+use super::setup::runtime::runtime;
 use jobs::{Job, JobKind};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use metrics::Metrics;

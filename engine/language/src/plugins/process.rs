@@ -2,7 +2,7 @@
 //! running action, which are forked from a server.
 
 use super::messages::{self, HelperMessage};
-use super::stand_ins::{self, is_package};
+use super::stand_ins::is_package;
 use super::{Kind, PluginError, RequestHandler, base_dirs, modules};
 use crate::collections::installed;
 use protocol::value::Value;
@@ -147,7 +147,7 @@ impl PythonHelper {
             (Some(input), Some(output)) => {
                 let mut input = File::from(OwnedFd::from(input));
                 let output = BufReader::new(File::from(OwnedFd::from(output)));
-                let sources: Vec<_> = stand_ins::for_expected_version()
+                let sources: Vec<_> = crate::core_version::python_stand_ins()
                     .chain(SCRIPT_MODULES.map(|(name, text)| (name, text.to_owned())))
                     .map(|(name, text)| (name, (text, is_package(name))))
                     .collect();

@@ -79,15 +79,6 @@ pub fn all() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     SOURCES.iter().chain(SOURCES_OF_2_22)
 }
 
-/// Like [`all`], with the ansible-core version that the project expects in place of the default.
-#[doc(hidden)]
-pub fn for_expected_version() -> impl Iterator<Item = (&'static str, String)> {
-    let [default, expected] =
-        [crate::ANSIBLE_CORE_VERSION, &crate::core_version::current().to_string()]
-            .map(|version| format!("'{version}'"));
-    all().map(move |(name, source)| (*name, source.replace(&default, &expected)))
-}
-
 /// Returns true if a bundled replacement Python module is a package. `ansible.plugins.action` is a
 /// package because it has a submodule for each built-in action.
 pub fn is_package(name: &str) -> bool {

@@ -4,7 +4,8 @@ use super::EXIT_OPTIONS_ERROR;
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::runtime::runtime;
+use crate::cli::setup::session::Session;
 use clap::Parser;
 use language::diagnostic::Diagnostic;
 use plan::event::{Observer, Observers};
@@ -131,7 +132,7 @@ impl AdHocOptions {
         let playbook =
             PlaybookOptions { extra_vars: self.extra_vars.clone(), ..PlaybookOptions::default() };
         let inline_playbook = (
-            crate::cli::setup::session::playbook_directory(directory).join("adhoc"),
+            crate::cli::setup::playbooks::playbook_directory(directory).join("adhoc"),
             play.to_string(),
         );
         let hosts =

@@ -167,7 +167,7 @@ impl ConsoleProgram {
 
     /// Returns the directory used as the playbook directory.
     fn playbook_directory(&self) -> PathBuf {
-        crate::cli::setup::session::playbook_directory(self.playbook_dir.as_deref())
+        crate::cli::setup::playbooks::playbook_directory(self.playbook_dir.as_deref())
     }
 
     /// Lists the selected hosts, or the inventory's groups.

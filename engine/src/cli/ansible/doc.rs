@@ -78,7 +78,7 @@ impl DocProgram {
     pub(crate) fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let config = Config::read();
         let playbook_dir =
-            crate::cli::setup::session::playbook_directory(self.playbook_dir.as_deref());
+            crate::cli::setup::playbooks::playbook_directory(self.playbook_dir.as_deref());
         if self.kind == "role" && !self.metadata_dump {
             return Ok(self.print_roles(&roles::Roles::discover(
                 &config,

@@ -2,7 +2,7 @@
 
 use crate::cli::setup::inventory::read_inventory_with_extra_vars;
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::session::playbook_directory;
+use crate::cli::setup::playbooks::playbook_directory;
 use clap::Parser;
 use inventory::{Inventory, LOCALHOST_NAMES, View};
 use language::diagnostic::Diagnostic;

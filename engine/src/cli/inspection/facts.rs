@@ -2,7 +2,8 @@
 
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::runtime::runtime;
+use crate::cli::setup::session::Session;
 use plan::event::{Event, Observer, Observers, Status};
 use report::live::ProgressDisplay;
 use run::apply::Run;

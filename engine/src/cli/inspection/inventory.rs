@@ -3,7 +3,7 @@
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::inventory::read_inventory;
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::session::playbook_directory;
+use crate::cli::setup::playbooks::playbook_directory;
 use inventory::{Format, View};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use std::path::PathBuf;

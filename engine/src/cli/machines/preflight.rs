@@ -1,7 +1,8 @@
 //! Finds the errors of an apply that need no running machine, before images are fetched and
 //! machines are changed.
 
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::runtime::runtime;
+use crate::cli::setup::session::Session;
 use language::diagnostic::{Diagnostic, Kind};
 use machines::Plan;
 use run::declarations::Collector;

@@ -3,7 +3,7 @@
 use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::{run_exit_code, without_repeated_failures};
-use crate::cli::setup::session::runtime;
+use crate::cli::setup::runtime::runtime;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use plan::event::Observers;

@@ -2,7 +2,8 @@
 
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
-use crate::cli::setup::session::{Session, runtime};
+use crate::cli::setup::runtime::runtime;
+use crate::cli::setup::session::Session;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use report::live::ProgressDisplay;

@@ -2,7 +2,7 @@
 
 use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
-use crate::cli::setup::session::runtime;
+use crate::cli::setup::runtime::runtime;
 use host::ledger::Commit;
 use indexmap::IndexMap;
 use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};

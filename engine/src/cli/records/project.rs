@@ -2,7 +2,7 @@
 
 use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
-use crate::cli::setup::session::runtime;
+use crate::cli::setup::runtime::runtime;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use report::live::ProgressDisplay;
 use std::sync::Arc;

@@ -6,6 +6,7 @@ pub(crate) mod inventory;
 pub(crate) mod options;
 pub(crate) mod passwords;
 pub(crate) mod playbooks;
+pub(crate) mod runtime;
 pub(crate) mod session;
 mod settings;
 mod unsupported;

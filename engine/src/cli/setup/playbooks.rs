@@ -1,5 +1,6 @@
 //! Resolves the playbooks named on the command line, or finds the default playbook.
 
+use super::config::Config;
 use language::diagnostic::Diagnostic;
 use playbook::playbook_file;
 use std::path::{Path, PathBuf};
@@ -76,4 +77,17 @@ pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagno
     })?;
     language::files::trust::check_discovered_file(&playbook)?;
     Ok(playbook)
+}
+
+/// Returns the directory to use as the playbook directory: the option, then the `playbook_dir`
+/// setting, then the current directory.
+pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
+    let config = Config::read();
+    let configured =
+        || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
+    option
+        .map(Path::to_path_buf)
+        .or_else(configured)
+        .or_else(|| std::env::current_dir().ok())
+        .unwrap_or_default()
 }

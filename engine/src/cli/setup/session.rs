@@ -1,46 +1,30 @@
-//! Builds runs from options: configuration, inventory, variables, loader and connections.
+//! The state that a command's runs share, and the options that commands set on it.
+
+mod open;
+mod runs;
 
 use super::config::Config;
-use super::inventory::{check_limit, inventory_sources, read_options, require_named_sources};
-use super::options::PlanningOptions;
-use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
+use super::options::{PlanningOptions, PlaybookOptions};
 use super::passwords::has_prompted;
-use super::playbooks::{
-    default_playbook, exists_and_is_not_directory, missing_playbook_error, resolve_playbooks,
-};
-use super::settings::resolve_run_options;
-use super::unsupported;
 use crate::cli::ansible::callbacks::{RunInfo, describe_variables, start_callbacks};
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
-use language::files::project::Project;
-use language::template::{Binding, Templates};
+use language::template::Binding;
 use language::vault::Vault;
 use plan::calls::{CallLog, HostCalls};
-use plan::event::Observer;
 use plan::fingerprint::Fingerprinter;
-use playbook::{DuplicateKeyPolicy, Loader};
-use remote::{ContentStore, Remotes};
+use playbook::DuplicateKeyPolicy;
+use remote::Remotes;
 use report::listeners::JobEventEmitter;
-use run::apply::{
-    CommandLine, DestroyScope, PruneSettings, ReviewedPlan, Run, TargetFilter, UndoScope,
-};
-use run::declarations::{Collector, SnapshotRecorder};
-use run::explain::Inspector;
-use run::graph::compile::Compiler;
-use run::graph::tags::Selection;
-use run::unstable::{Mode, RunOptions, RunParts, new_run};
-use run::vars::prediction::Prediction;
-use run::vars::{Fleet, Login, Options, parse_extra_vars};
-use std::path::{Path, PathBuf};
+use run::apply::{CommandLine, DestroyScope, PruneSettings, ReviewedPlan, TargetFilter, UndoScope};
+use run::declarations::SnapshotRecorder;
+use run::unstable::RunOptions;
+use run::vars::{Options, parse_extra_vars};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use terminal::output::eprint;
 use terminal::paint::Paint;
-use transport::bus::{Bus, BusAddress, BusDirectory};
 
-/// The thread stack size. Only the pages that are used take up memory.
-const THREAD_STACK_BYTES: usize = 64 << 20;
 /// The default number of seconds to wait for a host that another run has locked.
 pub(crate) const DEFAULT_LOCK_TIMEOUT_SECONDS: u64 = 60;
 /// The minimum lock timeout for a run that takes over another run.
@@ -75,201 +59,6 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// Reads the inventory and finds the playbooks.
-    pub(crate) fn open(
-        hosts: &InventoryOptions,
-        playbook: &PlaybookOptions,
-        connection: &ConnectionOptions,
-        diff: bool,
-    ) -> Result<Session, Vec<Diagnostic>> {
-        let config = Config::read();
-        let sources = inventory_sources(hosts, &config);
-        let playbooks = if playbook.playbooks.is_empty() {
-            vec![default_playbook(&sources)?]
-        } else {
-            playbook.playbooks.clone()
-        };
-        let playbook =
-            &PlaybookOptions { playbooks: resolve_playbooks(&playbooks), ..playbook.clone() };
-        let default_project = Project::of(&playbook.playbooks);
-        // A saved plan records the project name from the clone in which it was made, which may
-        // equal this clone's own name.
-        let project = playbook
-            .project
-            .as_ref()
-            .filter(|name| **name != default_project.name)
-            .map_or(default_project, |name| Project::named(name));
-        if let Some(missing) =
-            playbook.playbooks.iter().find(|p| !p.is_file() && !exists_and_is_not_directory(p))
-        {
-            return Err(vec![missing_playbook_error(missing)]);
-        }
-        playbook
-            .playbooks
-            .iter()
-            .for_each(|path| playbook::library::add_enclosing_collection(path));
-        let mut session = Session::build(hosts, playbook, connection, diff, &config)?;
-        session.run_options.project = Some(project.name);
-        // The project's former names and this clone's identity let hosts match it to their existing
-        // records.
-        session.run_options.former_project_names = project.formerly;
-        session.run_options.clone_id = project.clone;
-        session.run_options.playbook = playbook.playbooks.first().cloned();
-        Ok(session)
-    }
-
-    /// Opens a session for an in-memory playbook, given its nominal path and its content.
-    pub(crate) fn for_inline_playbook(
-        hosts: &InventoryOptions,
-        playbook: &PlaybookOptions,
-        connection: &ConnectionOptions,
-        diff: bool,
-        (path, text): (PathBuf, String),
-    ) -> Result<Session, Vec<Diagnostic>> {
-        let playbook = PlaybookOptions { playbooks: vec![path.clone()], ..playbook.clone() };
-        let session = Session::build(hosts, &playbook, connection, diff, &Config::read())?;
-        Ok(Session { inline_playbook: Some((path, text)), ..session })
-    }
-
-    /// Opens a session with only the inventory and connection settings, for commands that run no
-    /// playbook.
-    pub(crate) fn without_playbook(
-        hosts: &InventoryOptions,
-        connection: &ConnectionOptions,
-    ) -> Result<Session, Vec<Diagnostic>> {
-        Session::build(hosts, &PlaybookOptions::default(), connection, false, &Config::read())
-    }
-
-    /// Opens a session without playbooks for the project that `--project` names, if any.
-    pub(crate) fn for_project(
-        hosts: &InventoryOptions,
-        playbook: &PlaybookOptions,
-        connection: &ConnectionOptions,
-    ) -> Result<Session, Vec<Diagnostic>> {
-        let mut session = Session::build(hosts, playbook, connection, true, &Config::read())?;
-        session.run_options.project.clone_from(&playbook.project);
-        Ok(session)
-    }
-
-    /// Opens a session for the project that the playbooks or `--project` identify. If nothing does,
-    /// also returns the error about that.
-    pub(crate) fn for_playbook_or_project(
-        hosts: &InventoryOptions,
-        playbook: &PlaybookOptions,
-        connection: &ConnectionOptions,
-    ) -> Result<(Session, Option<Vec<Diagnostic>>), Vec<Diagnostic>> {
-        let mut missing_playbook = None;
-        if playbook.playbooks.is_empty() && playbook.project.is_none() {
-            let sources = inventory_sources(hosts, &Config::read());
-            missing_playbook = default_playbook(&sources).err();
-        }
-        for error in missing_playbook.iter_mut().flatten() {
-            error.hints = vec!["pass the project's playbook, or `--project NAME`".to_owned()];
-        }
-        // With only `--project`, a `site.yaml` may belong to another project.
-        let has_playbook = !playbook.playbooks.is_empty()
-            || playbook.project.is_none() && missing_playbook.is_none();
-        let session = if has_playbook {
-            Session::open(hosts, playbook, connection, true)?
-        } else {
-            Session::for_project(hosts, playbook, connection)?
-        };
-        Ok((session, missing_playbook))
-    }
-
-    /// Builds a session: reads the vault passwords, the inventory and the settings, and prints
-    /// their warnings. No project is set yet.
-    fn build(
-        hosts: &InventoryOptions,
-        playbook: &PlaybookOptions,
-        connection: &ConnectionOptions,
-        diff: bool,
-        config: &Config,
-    ) -> Result<Session, Vec<Diagnostic>> {
-        let opened_at = Instant::now();
-        let playbook = &with_configured_tags(playbook, config);
-        let inventory_sources = inventory_sources(hosts, config);
-        require_named_sources(hosts)?;
-        let vault = hosts.vault.open(config)?;
-        let inventory_options = read_options(hosts, &playbook.extra_vars, config, &vault)?;
-        let inventory = if hosts.records_origins {
-            Inventory::read_with_origins(&inventory_sources, &inventory_options)?
-        } else {
-            Inventory::read_deferring_var_errors(&inventory_sources, &inventory_options)?
-        };
-        let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
-        for warning in inventory.warnings.iter().chain(&unmatched) {
-            match hosts.lenient {
-                // Use Ansible's warning format.
-                true => eprint(&format!("[WARNING]: {}\n", warning.ansible_message())),
-                false => eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour)),
-            }
-        }
-        if let Some(warning) = unsupported::unsupported_settings_warning(config) {
-            eprint(&warning.render_warning(terminal::paint::Paint::stderr().colour));
-        }
-        super::config::warn_about_module_settings();
-        let run_options = resolve_run_options(hosts, connection, playbook, config)?;
-        let options = Options {
-            check: false,
-            diff: diff || config.flag("ANSIBLE_DIFF_ALWAYS", "diff", "always") == Some(true),
-            forks: run_options.forks,
-            connection: run_options.connection.clone(),
-            timeout: run_options.connect_timeout_seconds,
-            verbosity: connection.verbose,
-            tags: playbook.tags.clone(),
-            skip_tags: playbook.skip_tags.clone(),
-            sensitive: playbook.sensitive.clone(),
-            limit: hosts.limit.clone(),
-            merge: config.merges_dictionaries(),
-            gathering: config.gathering(),
-            hides_facts: config.flag(
-                "ANSIBLE_INJECT_FACT_VARS",
-                "defaults",
-                "inject_facts_as_vars",
-            ) == Some(false),
-            cache: config.fact_cache(),
-        };
-        let remotes = Remotes::new(Arc::new(ContentStore::default()));
-        if let Some(servers) = &connection.bus {
-            remotes.use_bus(Bus::new(BusAddress {
-                servers: servers.clone(),
-                folder: BusDirectory::new(connection.bus_folder.clone()),
-            }));
-        }
-        Ok(Session {
-            inventory,
-            inventory_sources,
-            options,
-            run_options,
-            playbook: playbook.clone(),
-            roles_path: config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path"),
-            facts_modules: config.list("ANSIBLE_FACTS_MODULES", "defaults", "facts_modules"),
-            private_role_vars: config.flag(
-                "ANSIBLE_PRIVATE_ROLE_VARS",
-                "defaults",
-                "private_role_vars",
-            ),
-            vault,
-            show_custom_stats: config
-                .flag("ANSIBLE_SHOW_CUSTOM_STATS", "defaults", "show_custom_stats")
-                .unwrap_or(false),
-            duplicate_key_policy: match config
-                .text("ANSIBLE_DUPLICATE_YAML_DICT_KEY", "defaults", "duplicate_dict_key")
-                .as_deref()
-            {
-                Some("error") => DuplicateKeyPolicy::Refuse,
-                Some("ignore") => DuplicateKeyPolicy::Ignore,
-                _ => DuplicateKeyPolicy::Warn,
-            },
-            playbooks: playbook.playbooks.clone(),
-            inline_playbook: None,
-            remotes,
-            verbosity: connection.verbose,
-            opened_at,
-        })
-    }
-
     /// Returns the hosts that a pattern and `--limit` select.
     pub(crate) fn selected_hosts(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
         let mut hosts = self.inventory.select(pattern)?;
@@ -328,13 +117,6 @@ impl Session {
     pub(crate) fn disable_prompts(&mut self) {
         self.run_options.prompts.ask = None;
         self.run_options.prompts.warns = false;
-    }
-
-    /// Turns off what an offline run cannot use.
-    fn prepare_for_offline_run(&mut self) {
-        self.options.cache = None;
-        self.disable_ledger();
-        self.disable_prompts();
     }
 
     /// Makes plans record facts and the results of read-only tasks, and returns their recorder.
@@ -575,74 +357,6 @@ impl Session {
         describe_variables(&self.inventory, self.extra_var_definitions().unwrap_or_default())
     }
 
-    /// Creates a run that reports to `observer`, without starting it: an apply if `is_apply`, or
-    /// else a run in check mode.
-    pub(crate) fn new_run(
-        &self,
-        is_apply: bool,
-        observer: Arc<dyn Observer>,
-    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let mode = if is_apply { Mode::Apply } else { Mode::Check { will_be_applied: false } };
-        self.create_run(mode, None, observer)
-    }
-
-    /// Creates a plan that predicts an apply, without starting it.
-    pub(crate) fn new_plan_run(
-        &self,
-        observer: Arc<dyn Observer>,
-    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let mode = Mode::Plan { will_be_applied: self.run_options.fingerprinter.is_some() };
-        self.create_run(mode, Some(Prediction::default()), observer)
-    }
-
-    /// Creates a plan that contacts no host, and passes what tasks declare to `collector`.
-    pub(crate) fn new_offline_run(
-        &mut self,
-        collector: Arc<Collector>,
-        observer: Arc<dyn Observer>,
-    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        self.prepare_for_offline_run();
-        let mode = Mode::Offline { collector, inspector: None };
-        self.create_run(mode, Some(Prediction::default()), observer)
-    }
-
-    /// Creates an offline plan that executes nothing and reports only to `inspector`. `limit`
-    /// replaces the pattern of `--limit`.
-    pub(crate) fn new_inspection_run(
-        &mut self,
-        inspector: Arc<Inspector>,
-        limit: Option<String>,
-    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let original_limit = self.run_options.limit.clone();
-        if limit.is_some() {
-            self.run_options.limit = limit;
-        }
-        let collector = Arc::new(Collector::new(Box::new(std::io::sink()), None));
-        let mode = Mode::Offline { collector, inspector: Some(inspector) };
-        let no_observers = Arc::new(plan::event::Observers(Vec::new()));
-        let run = self.create_run(mode, Some(Prediction::without_execution()), no_observers);
-        self.run_options.limit = original_limit;
-        run
-    }
-
-    /// Creates an offline plan that executes nothing and reports only to `collector`.
-    pub(crate) fn new_preflight_run(
-        &self,
-        collector: Arc<Collector>,
-    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let mut session = self.clone();
-        session.prepare_for_offline_run();
-        (session.run_options.resumes, session.run_options.prune) = (false, None);
-        session.run_options.taken_over_run = None;
-        // The apply must not reuse the default answers to prompts.
-        session.run_options.prompts = run::apply::Prompts::new(None);
-        session.disable_prompts();
-        session.remotes = Remotes::new(Arc::new(ContentStore::default()));
-        let no_observers = Arc::new(plan::event::Observers(Vec::new()));
-        let mode = Mode::Offline { collector, inspector: None };
-        session.create_run(mode, Some(Prediction::without_execution()), no_observers)
-    }
-
     /// Returns true if runs start with the facts that earlier runs have cached.
     pub(crate) fn has_fact_cache(&self) -> bool {
         self.options.cache.is_some()
@@ -672,112 +386,5 @@ impl Session {
     /// Returns true if the session's playbook exists only in memory.
     pub(crate) fn has_inline_playbook(&self) -> bool {
         self.inline_playbook.is_some()
-    }
-
-    /// Creates a run without starting it. A plan or an offline run needs a `prediction`.
-    fn create_run(
-        &self,
-        mode: Mode,
-        prediction: Option<Prediction>,
-        observer: Arc<dyn Observer>,
-    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let mut extra = protocol::hash_map::IndexMap::default();
-        for option in &self.playbook.extra_vars {
-            extra.extend(parse_extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
-        }
-        let options = Options { check: matches!(mode, Mode::Check { .. }), ..self.options.clone() };
-        let selection =
-            Selection { only: self.playbook.tags.clone(), skip: self.playbook.skip_tags.clone() };
-        let loader = Arc::new(
-            Loader::new(self.roles_path.clone())
-                .with_read_options(self.vault.clone(), self.duplicate_key_policy),
-        );
-        if let Some((path, text)) = &self.inline_playbook {
-            loader.add_virtual_file(path, text)?;
-        }
-        let mut compiler = Compiler::new(
-            loader.clone(),
-            Arc::new(Templates::with_vault(self.vault.clone())),
-            selection,
-        );
-        compiler.private_roles = self.private_role_vars;
-        compiler.facts_modules.clone_from(&self.facts_modules);
-        let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
-        fleet.prediction = prediction;
-        fleet.caches_templates = !self.run_options.disables_optimizations;
-        fleet.login = Login {
-            user: self.run_options.user.clone(),
-            key_file: self.run_options.key_file.clone(),
-        };
-        if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings")
-            == Some(true)
-        {
-            fleet.enable_vars_deprecation_warning();
-        }
-        Ok(new_run(RunParts {
-            fleet: Arc::new(fleet),
-            compiler,
-            remotes: self.remotes.clone(),
-            observer,
-            mode,
-            options: self.run_options.clone(),
-            inventory_sources: self.inventory_sources.clone(),
-        }))
-    }
-}
-
-/// The maximum number of worker threads. More would not help, because a run mostly waits.
-const MAX_WORKER_THREADS: usize = 8;
-
-/// Builds the async runtime for a command.
-pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Vec<Diagnostic>> {
-    let cores = std::thread::available_parallelism().map_or(2, usize::from);
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(cores.clamp(2, MAX_WORKER_THREADS))
-        // Templates can nest deeply, and the renderer is recursive.
-        .thread_stack_size(THREAD_STACK_BYTES)
-        .enable_all()
-        .build()
-        .map_err(|e| {
-            vec![
-                Diagnostic::new(
-                    language::diagnostic::Kind::System,
-                    "cannot start the async runtime",
-                )
-                .note(e.to_string()),
-            ]
-        })
-}
-
-/// Returns the directory to use as the playbook directory: the option, then the `playbook_dir`
-/// setting, then the current directory.
-pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
-    let config = Config::read();
-    let configured =
-        || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
-    option
-        .map(Path::to_path_buf)
-        .or_else(configured)
-        .or_else(|| std::env::current_dir().ok())
-        .unwrap_or_default()
-}
-
-/// Returns the options with the configured tags filled in if none were given on the command line.
-fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> PlaybookOptions {
-    let or_configured = |cli_tags: &Vec<String>, variable: &str, key: &str| {
-        let configured = || config.text(variable, "tags", key).unwrap_or_default();
-        let split_tags = |text: String| {
-            text.split(',')
-                .map(str::trim)
-                .filter(|tag| !tag.is_empty())
-                .map(str::to_owned)
-                .collect()
-        };
-        if cli_tags.is_empty() { split_tags(configured()) } else { cli_tags.clone() }
-    };
-    PlaybookOptions {
-        tags: or_configured(&playbook.tags, "ANSIBLE_RUN_TAGS", "run"),
-        skip_tags: or_configured(&playbook.skip_tags, "ANSIBLE_SKIP_TAGS", "skip"),
-        ..playbook.clone()
     }
 }
