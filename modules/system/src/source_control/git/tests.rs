@@ -102,6 +102,26 @@ fn create_origin(harness: &ModuleHarness) -> std::path::PathBuf {
 }
 
 #[test]
+fn a_local_path_is_cloned_to_the_requested_depth() {
+    let mut harness = ModuleHarness::new();
+    create_origin(&harness);
+    let args =
+        json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next", "depth": 1});
+    harness.assert_converges(&MODULE, args);
+    assert!(harness.read("site/.git/shallow").is_some());
+}
+
+#[test]
+fn a_clone_of_a_plain_path_is_up_to_date() {
+    let mut harness = ModuleHarness::new();
+    let origin = create_origin(&harness);
+    git(&origin, &format!("clone -q {} ../site", origin.display()));
+    let args = json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "main"});
+    let (_, changes) = harness.apply(&MODULE, args);
+    assert!(changes.is_empty(), "{changes:?}");
+}
+
+#[test]
 fn untracked_files_are_never_overwritten() {
     for (ignored, file) in [("", "settings.ini"), ("settings.ini", "settings.ini"), ("", "conf")] {
         let mut harness = ModuleHarness::new();
