@@ -194,7 +194,9 @@ class Verification:
         """Add a stage for each program and latency. Mitogen cannot run every project, so its failure is only shown."""
         for latency in LATENCIES_MS:
             self.fleet.set_latency(latency)
-            self.require(self.fleet.controller, f"ansible-{latency}ms", self.ansible_command())
+            # The stage `ansible` has already run without a delay.
+            if latency:
+                self.require(self.fleet.controller, f"ansible-{latency}ms", self.ansible_command())
             self.run_stage(self.fleet.controller, f"mitogen-{latency}ms", ["bash", "-ec", WITH_MITOGEN, "bash", *self.ansible_command()])
             self.require(self.fleet.controller, f"engine-{latency}ms", [ENGINE, "apply", "--yes", *self.target, *self.converged_args])
 

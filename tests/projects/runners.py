@@ -82,6 +82,7 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
 
         def run(*command: str | Path) -> tuple[int, str]:
             environment = {"PATH": os.environ["PATH"], "HOME": name, "XDG_STATE_HOME": f"{name}/state"}
+            environment.update({key: value for key, value in os.environ.items() if key == "ENGINE_ANSIBLE_CORE_VERSION"})
             done = subprocess.run(
                 command, cwd=name, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False
             )
