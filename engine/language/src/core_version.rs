@@ -4,7 +4,6 @@
 
 use crate::diagnostic::{Diagnostic, Result};
 use crate::locks::{read, write};
-use crate::plugins::stand_ins;
 use std::fmt;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -107,14 +106,6 @@ pub(crate) fn uses_old_native_mode() -> bool {
 pub fn description() -> Option<String> {
     let mode = if uses_old_native_mode() { " with jinja2_native" } else { "" };
     (current() != DEFAULT).then(|| format!("{}{mode}", current()))
-}
-
-/// Returns the names and sources of the bundled replacements for Ansible's Python modules, with the
-/// current version in place of the default.
-pub fn python_stand_ins() -> impl Iterator<Item = (&'static str, String)> {
-    let [default, expected] =
-        [crate::ANSIBLE_CORE_VERSION, &current().to_string()].map(|version| format!("'{version}'"));
-    stand_ins::all().map(move |(name, source)| (*name, source.replace(&default, &expected)))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod modules;
 mod process;
 pub mod stand_ins;
 pub(crate) mod unknowns;
+pub(crate) mod versioned;
 
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind, Result};
 pub use files::{add_base_dir, add_configured_dirs, base_dirs, search_path_generation};

@@ -20,6 +20,7 @@ pub mod url_passwords {
 }
 
 pub use crate::plugins::unknowns::blocking_unknown;
+pub use crate::plugins::versioned::python_stand_ins;
 pub use crate::template::before_2_19::fact_value;
 pub use crate::template::scope::settings::user_name;
 

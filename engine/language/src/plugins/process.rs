@@ -147,7 +147,7 @@ impl PythonHelper {
             (Some(input), Some(output)) => {
                 let mut input = File::from(OwnedFd::from(input));
                 let output = BufReader::new(File::from(OwnedFd::from(output)));
-                let sources: Vec<_> = crate::core_version::python_stand_ins()
+                let sources: Vec<_> = super::versioned::python_stand_ins()
                     .chain(SCRIPT_MODULES.map(|(name, text)| (name, text.to_owned())))
                     .map(|(name, text)| (name, (text, is_package(name))))
                     .collect();
