@@ -7,6 +7,7 @@ mod conflicts;
 mod files;
 mod known_values;
 mod roles;
+mod search;
 mod tasks;
 mod variables;
 mod walk;

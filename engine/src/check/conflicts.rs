@@ -1,8 +1,9 @@
 //! Finds tasks that undo each other: one writes a whole file, and a later one adds a line that the
 //! first does not write. Both then change the file on every apply.
 
+use super::search::search_directories;
 use super::tasks::argument;
-use super::walk::{Checker, PlayScope, TaskScope, search_directories};
+use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
 use language::source::Source;
 use language::yaml::Node;

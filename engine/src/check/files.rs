@@ -2,10 +2,9 @@
 //! finding is an error only if the task is certain to fail.
 
 use super::known_values::{absolute, loop_variable, string_nodes};
+use super::search::{missing_file_error, record_if_private, search_directories};
 use super::tasks::argument;
-use super::walk::{
-    Checker, PlayScope, TaskScope, missing_file_error, record_if_private, search_directories,
-};
+use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
 use playbook::{Keywords, Task, short_name};

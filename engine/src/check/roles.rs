@@ -1,10 +1,9 @@
 //! Checks the files of roles, and validates role calls against argument specs.
 
 use super::known_values::ResolvedNames;
+use super::search::{data_files_below, parent_directory, substitute_known_directories};
 use super::tasks::argument;
-use super::walk::{
-    Checker, PlayScope, TaskScope, data_files_below, parent_directory, substitute_known_directories,
-};
+use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;
 use language::yaml::{Data, Node};

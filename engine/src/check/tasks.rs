@@ -3,10 +3,10 @@
 
 use super::files::FileUse;
 use super::known_values::loop_variable;
-use super::walk::{
-    Checker, PlayScope, TaskScope, parent_directory, search_directories,
-    substitute_known_directories,
+use super::search::{
+    data_files_below, parent_directory, search_directories, substitute_known_directories,
 };
+use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
 use language::source::{Source, SourceLocation};
 use language::yaml::Node;
@@ -353,7 +353,7 @@ impl Checker<'_> {
                 return vec![path];
             }
             // Unlike `group_vars`, this directory's files need an extension.
-            let files = super::walk::data_files_below(&path).into_iter();
+            let files = data_files_below(&path).into_iter();
             files
                 .filter(|file| file.extension().is_some() || argument(task, "extensions").is_some())
                 .collect()
