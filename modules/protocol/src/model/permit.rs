@@ -61,7 +61,7 @@ pub fn check<'a>(planned: &'a ResourceChange, actual: &'a ResourceChange) -> Ver
     if !is_same_resource(planned, actual) {
         return Verdict::Unrelated;
     }
-    if planned.certainty == Certainty::Unreported {
+    if planned.certainty == Certainty::Unreported || marks_instead_of_installing(planned, actual) {
         return Verdict::Permitted;
     }
     // If the resource may or may not exist, creating and updating it are interchangeable.
@@ -153,6 +153,14 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
         || creates_parent()
         || sets_permissions_below()
         || installs_dependency()
+}
+
+/// Returns true if a package to be installed has arrived as a dependency of another, and only has to
+/// be marked as manually installed.
+fn marks_instead_of_installing(planned: &ResourceChange, actual: &ResourceChange) -> bool {
+    planned.installs_package()
+        && (planned.action, actual.action) == (Action::Create, Action::Update)
+        && matches!(&actual.attributes[..], [mark] if mark.name == "installed" && mark.after.as_str() == Some("manually"))
 }
 
 /// Returns true if a package gets an older version than the oldest that was planned.

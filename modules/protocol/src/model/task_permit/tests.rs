@@ -46,6 +46,7 @@ fn only_what_the_plan_left_open_may_differ() {
     let package = |name: &str, version| {
         change(Create, &format!("package {name}"), &[("version", "none", version)])
     };
+    let mark = |name, after| change(Update, name, &[("installed", "other", after)]);
     let command = |line: &str| change(Run, &format!("command {line}"), &[]);
     let tree = || change(Update, "directory /a", &[(DIRECTORY_CONTENTS_FIELD, "?", "owned by me")]);
     let removal = |label, before| change(Delete, label, &[("state", before, "absent")]);
@@ -85,6 +86,10 @@ fn only_what_the_plan_left_open_may_differ() {
         (package("a", "1"), package("b", "1"), false),
         (package("a", "1"), package("a", ">=1"), true),
         (package("a", "1"), package("a", ">=2"), false),
+        (package("a", "1"), mark("package a", "manually"), true),
+        (package("a", "1"), mark("package a", "automatically"), false),
+        (package("a", "1"), mark("package b", "manually"), false),
+        (package("a", "1"), change(Update, "package a", &[("version", "0", "1")]), false),
         (command("rm (known after apply).tmp"), command("rm x.tmp"), true),
         (command("rm (known after apply).tmp"), command("rm x"), false),
     ];
