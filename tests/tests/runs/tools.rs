@@ -148,3 +148,30 @@ fn testinfra_inspects_hosts() {
     let tested = run_tool(&tools, workspace.path(), ".", "pytest", &args).expect_exit(0);
     assert!(tested.out.contains("1 passed"), "{}", tested.out);
 }
+
+#[test]
+#[ignore = "needs programs from PyPI"]
+fn ansibles_loader_imports_collections_from_a_relative_path() {
+    const PLUGINS: &str = "vendor/ansible_collections/acme/tools/plugins";
+    let lookup = "from ansible.plugins.lookup import LookupBase
+from ansible_collections.acme.tools.plugins.plugin_utils import words
+class LookupModule(LookupBase):
+    def run(self, terms, variables=None, **options):
+        return [words.GREETING]
+";
+    let play = "- hosts: localhost
+  gather_facts: false
+  tasks: [assert: {that: \"lookup('acme.tools.greeting') == 'hello'\"}]
+";
+    let workspace = workspace(&[
+        (&format!("{PLUGINS}/lookup/greeting.py"), lookup),
+        (&format!("{PLUGINS}/plugin_utils/words.py"), "GREETING = 'hello'\n"),
+        ("site.yaml", play),
+    ]);
+    let path = format!("{}:{}", tools().display(), std::env::var("PATH").unwrap());
+    Program::engine(["apply", "--yes", "site.yaml"], workspace.path(), workspace.path())
+        .with_env("PATH", path)
+        .with_env("ANSIBLE_COLLECTIONS_PATH", "vendor")
+        .run()
+        .expect_exit(0);
+}

@@ -165,6 +165,8 @@ fn default_roots() -> Vec<PathBuf> {
         .into_iter()
         .filter(|path| !path.as_os_str().is_empty())
         .filter_map(root)
+        // Ansible's collection loader cannot import from a relative path.
+        .map(|path| absolute(&path))
         .collect();
     roots.extend(home_dir().map(|home| home.join(".ansible/collections")));
     roots.push("/usr/share/ansible/collections".into());
