@@ -297,6 +297,21 @@ class ActionModule(ActionBase):
 }
 
 #[test]
+fn a_callback_that_fails_for_every_task_is_reported_once() {
+    let project = project(false, "\n    - debug: {msg: one}\n    - debug: {msg: two}");
+    project.write(
+        "callback_plugins/broken.py",
+        "from ansible.plugins.callback import CallbackBase
+class CallbackModule(CallbackBase):
+    def v2_playbook_on_task_start(self, task, is_conditional):
+        raise ValueError('no iterator')
+",
+    );
+    let text = project.run(0, APPLY);
+    assert_eq!(text.matches("no iterator").count(), 1, "{text}");
+}
+
+#[test]
 fn a_callback_reads_its_settings_from_variables() {
     let project = project(false, "\n    - debug: {msg: hi}");
     project.write(

@@ -53,6 +53,8 @@ class Stream:
 class Display:
     """What plugins print with."""
     columns = 79
+    # Ansible shows each warning once.
+    shown_warnings: ClassVar[set[str]] = set()
 
     @property
     def verbosity(self) -> int:
@@ -72,7 +74,9 @@ class Display:
         self.display('\n{} {}'.format(msg.strip(), '*' * max(self.columns - len(msg.strip()), 3)), color=color)
 
     def warning(self, msg: object, *args: object, **named: object) -> None:
-        self.display(f'[WARNING]: {msg}', 'bright purple', stderr=True)
+        if str(msg) not in self.shown_warnings:
+            self.shown_warnings.add(str(msg))
+            self.display(f'[WARNING]: {msg}', 'bright purple', stderr=True)
 
     def error(self, msg: object, *args: object, **named: object) -> None:
         self.display(f'[ERROR]: {msg}', 'red', stderr=True)
