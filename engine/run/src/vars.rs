@@ -142,9 +142,9 @@ pub enum Gathering {
 pub struct HostVariables {
     /// The host's inventory name.
     pub name: Arc<str>,
-    /// The facts, without the prefix `ansible_`.
+    /// The facts, by their keys in `ansible_facts`.
     pub facts: RwLock<Arc<Map>>,
-    /// The facts that were reported without the prefix.
+    /// The facts whose key is the name that they were reported with.
     pub plain: RwLock<BTreeSet<String>>,
     /// The variables set by `set_fact` and `register`.
     pub set: RwLock<Map>,
@@ -159,13 +159,13 @@ pub struct HostVariables {
 }
 
 impl HostVariables {
-    /// Stores facts without their `ansible_` prefix, and records which were reported without it.
+    /// Stores facts under their short names, and records which have none.
     fn store_facts(&self, facts: &Map) {
         let (mut stored, mut unprefixed) = (write(&self.facts), write(&self.plain));
         let stored = Arc::make_mut(&mut stored);
         for (name, value) in facts {
             let text = name.to_string();
-            match text.strip_prefix("ansible_") {
+            match facts::short_name(&text) {
                 Some(short_name) => {
                     unprefixed.remove(short_name);
                     stored.insert(Value::str(short_name), value.clone());
@@ -197,8 +197,7 @@ impl HostVariables {
     /// `None` if there is none or facts may not set that name.
     fn fact(&self, name: &str) -> Option<Value> {
         let unprefixed = read(&self.plain);
-        let key = name
-            .strip_prefix("ansible_")
+        let key = facts::short_name(name)
             .filter(|bare| !unprefixed.contains(*bare))
             .or_else(|| unprefixed.contains(name).then_some(name))?;
         // Most names are not facts, and that check is cheaper than the one for restricted names.

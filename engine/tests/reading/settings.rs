@@ -265,6 +265,40 @@ fn facts_are_gathered_by_configured_modules() {
 }
 
 #[test]
+fn local_facts_keep_their_prefix_and_are_always_a_variable() {
+    let directory = site();
+    std::fs::write(directory.path().join("app.fact"), r#"{"size": 3}"#).unwrap();
+    let playbook = r#"
+- hosts: a
+  gather_facts: false
+  tasks:
+    - debug: {msg: "before {{ ansible_local | default('none') }}"}
+    - setup: {fact_path: "{{ playbook_dir }}", filter: ansible_local}
+    - debug: {msg: "{{ ansible_local.app.size }} {{ hostvars.a.ansible_local.app.size }} {{ ansible_facts }}"}
+"#;
+    std::fs::write(directory.path().join("site.yaml"), playbook).unwrap();
+    for (injects, before) in [("true", "before none"), ("false", "before {}")] {
+        let (output, _) = apply(directory.path(), &[], &[("ANSIBLE_INJECT_FACT_VARS", injects)]);
+        assert!(output.contains(before), "{output}");
+        assert!(output.contains("3 3 {'ansible_local': {'app': {'size': 3}}}"), "{output}");
+    }
+}
+
+#[test]
+fn the_config_lookup_knows_the_old_name_of_the_collections_path() {
+    let directory = site();
+    let playbook = "- hosts: a\n  gather_facts: false\n  tasks: [debug: {msg: \"in {{ lookup('config', 'COLLECTIONS_PATHS') }}\"}]\n";
+    std::fs::write(directory.path().join("site.yaml"), playbook).unwrap();
+    std::fs::write(directory.path().join("ansible.cfg"), "[defaults]\ncollections_paths = /ini\n")
+        .unwrap();
+    let (old, new) = (("ANSIBLE_COLLECTIONS_PATHS", "/old"), ("ANSIBLE_COLLECTIONS_PATH", "/new"));
+    for (environment, expected) in [(&[][..], "/ini"), (&[old], "/old"), (&[old, new], "/new")] {
+        let (output, _) = apply(directory.path(), &[], environment);
+        assert!(output.contains(&format!("in ['{expected}']")), "{output}");
+    }
+}
+
+#[test]
 fn variables_show_the_login_user() {
     let directory = site();
     let shown = "{{ ansible_user | default('nobody') }} by {{ ansible_ssh_private_key_file | default('no key') }}";

@@ -102,6 +102,15 @@ const TASK_VARIABLES: [&str; 7] = [
     "ansible_managed",
 ];
 
+/// The facts from `facts.d`. They keep their prefix in `ansible_facts`, and are a variable even with
+/// `inject_facts_as_vars = False`.
+pub(super) const LOCAL_FACTS: &str = "ansible_local";
+
+/// Returns a fact's key in `ansible_facts`, if that differs from its name.
+pub(super) fn short_name(name: &str) -> Option<&str> {
+    name.strip_prefix("ansible_").filter(|_| name != LOCAL_FACTS)
+}
+
 /// Returns true if a variable controls the connection to a host or what runs on it. Only the user
 /// may set it.
 pub(crate) fn is_connection_variable(name: &str) -> bool {

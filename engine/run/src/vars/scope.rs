@@ -353,7 +353,14 @@ impl VariableSources {
         {
             visit(Origin::Facts, pending_value)?;
         }
-        let fact = if self.fleet.options.hides_facts { None } else { host.fact(name) };
+        let fact = if !self.fleet.options.hides_facts {
+            host.fact(name)
+        } else if name == facts::LOCAL_FACTS {
+            let has_all_facts = read(&host.open).facts_origin().is_none();
+            host.fact(name).or_else(|| has_all_facts.then(|| Map::default().into()))
+        } else {
+            None
+        };
         fact.map_or(ControlFlow::Continue(()), |value| visit(Origin::Facts, Binding::Value(value)))
     }
 
@@ -443,7 +450,9 @@ impl Scope for VariableSources {
         if let Some(host) = &self.host {
             names.extend(read(&host.set).keys().map(Value::to_string));
             names.extend(read(&host.included).keys().cloned());
-            if !self.fleet.options.hides_facts {
+            if self.fleet.options.hides_facts {
+                names.push(facts::LOCAL_FACTS.to_owned());
+            } else {
                 names.extend(
                     host.facts_by_reported_name()
                         .keys()

@@ -111,20 +111,24 @@ fn parse_setting(
 fn value_and_origin(name: &str) -> Option<(Value, String)> {
     let default = default_setting(name)?;
     let (variable, section, key) = env_var_and_ini_key(name);
-    if let Some(text) = OptionOrigin::Env(&variable).configured_value() {
-        let current_dir = std::env::current_dir().unwrap_or_default();
-        let path = |text: &str| current_dir.join(configuration::expand_path(text));
-        return Some((parse_setting(name, &default, text, path), format!("env: {variable}")));
+    // The engine also searches the collection paths that are set under their old name.
+    let suffixes: &[&str] = if name == "COLLECTIONS_PATHS" { &["", "S"] } else { &[""] };
+    for variable in suffixes.iter().map(|suffix| format!("{variable}{suffix}")) {
+        if let Some(text) = OptionOrigin::Env(&variable).configured_value() {
+            let current_dir = std::env::current_dir().unwrap_or_default();
+            let path = |text: &str| current_dir.join(configuration::expand_path(text));
+            return Some((parse_setting(name, &default, text, path), format!("env: {variable}")));
+        }
     }
-    Some(
-        match OptionOrigin::Ini(section, &key).configured_value().zip(configuration::file_path()) {
-            Some((text, file)) => (
-                parse_setting(name, &default, text, configuration::resolve_config_path),
-                file.display().to_string(),
-            ),
-            None => (default, "default".to_owned()),
-        },
-    )
+    let mut keys = suffixes.iter().map(|suffix| format!("{key}{}", suffix.to_lowercase()));
+    let text = keys.find_map(|key| OptionOrigin::Ini(section, &key).configured_value());
+    Some(match text.zip(configuration::file_path()) {
+        Some((text, file)) => (
+            parse_setting(name, &default, text, configuration::resolve_config_path),
+            file.display().to_string(),
+        ),
+        None => (default, "default".to_owned()),
+    })
 }
 
 /// Implements the `config` lookup: returns Ansible settings from the environment, `ansible.cfg` or
