@@ -92,7 +92,12 @@ pub(crate) enum Argument {
     View(Vec<Value>),
     /// A list with views among its items.
     List(Vec<Argument>),
+    /// An undefined value, which fails when the plugin uses it.
+    Undefined,
 }
+
+/// The error that a plugin raises by using an [`Argument::Undefined`].
+pub(crate) const UNDEFINED_ARGUMENT_ERROR: &str = "an argument is undefined";
 
 /// A user's Python plugin.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -141,6 +141,30 @@ fn facts_and_loops_follow_the_old_rules() {
 }
 
 #[test]
+fn python_filters_may_check_for_undefined_values() {
+    let filters = "from jinja2.runtime import StrictUndefined
+class FilterModule:
+    def filters(self):
+        return {
+            'pin': lambda name, version: name if isinstance(version, StrictUndefined) else name + '=' + version,
+            'lacks_size': lambda entry: isinstance(entry['size'], StrictUndefined),
+            'text': lambda value: '%s' % value,
+        }
+";
+    let run = |code, environment, template: &str| {
+        let project = project(&[json!({"debug": {"msg": template}})]);
+        project.write("filter_plugins/own.py", filters);
+        project.run_with(code, APPLY, environment)
+    };
+    let checks = "<{{ 'a' | pin(missing) }} {{ 'b' | pin(version=missing.deeper) }} {{ 'c' | pin('1') }} {{ missing | lacks_size }}>";
+    assert!(run(0, OLD, checks).contains("<a b c=1 True>"));
+    for (environment, template) in [(OLD, "{{ missing | text }}"), (&[], checks)] {
+        let output = run(3, environment, template);
+        assert!(output.contains("`missing` is undefined"), "{output}");
+    }
+}
+
+#[test]
 fn output_of_a_command_never_becomes_code() {
     let code = "lookup('pipe', 'touch ran')";
     for (printed, task, exit_code) in [

@@ -40,12 +40,28 @@ def encoded(value):
     return str(value)
 
 
+@functools.lru_cache(None)
+def undefined_class() -> type:
+    """Returns the class of undefined arguments. Their attributes and items are undefined too."""
+    from jinja2 import StrictUndefined
+
+    class AnsibleUndefined(StrictUndefined):
+        def __getattr__(self, name: object) -> object:
+            return self
+
+        __getitem__ = __getattr__
+
+    return AnsibleUndefined
+
+
 def decoded(tagged):
     (tag, content), = tagged.items()
     if tag == 'map':
         return dict(content)
     if tag == 'view':
         return views.variables(*content)
+    if tag == 'undefined':
+        return undefined_class()(hint=content)
     return {'partial': views.View, 'unknown': views.Unknown, 'float': float}[tag](content)
 
 

@@ -126,6 +126,7 @@ fn encode_argument(argument: &Argument) -> Json {
         Argument::Data(value) => encode_value(value),
         Argument::View(path) => tagged("view", path.iter().map(encode_value).collect()),
         Argument::List(items) => items.iter().map(encode_argument).collect(),
+        Argument::Undefined => tagged("undefined", super::UNDEFINED_ARGUMENT_ERROR.into()),
     }
 }
 

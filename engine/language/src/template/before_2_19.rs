@@ -193,6 +193,11 @@ pub(crate) fn is_false_for_undefined(test: &str) -> bool {
     is_before_2_19() && TYPE_TESTS.contains(&syntax::rewrite::unqualified_name(test))
 }
 
+/// Returns true if Python filters and tests are called with undefined values, instead of failing.
+pub(crate) fn plugins_receive_undefined() -> bool {
+    is_before_2_19()
+}
+
 /// Returns the value that `set_fact` stores: `yes`, `no`, `true` and `false` become booleans.
 pub fn fact_value(value: Value) -> Value {
     if Conversion::for_string() != Conversion::Collections {

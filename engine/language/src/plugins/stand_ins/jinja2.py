@@ -1,4 +1,6 @@
 """The marks of filters and tests that want more than their arguments."""
+import sys
+from typing import NoReturn
 
 
 class Passed:
@@ -16,7 +18,16 @@ pass_eval_context = evalcontextfilter = evalcontextfunction = Passed('eval_conte
 
 
 class Undefined:
-    """What is not defined never gets here."""
+    """An undefined argument, which fails when it is used."""
+
+    def __init__(self, hint: str = '') -> None:
+        self._hint = hint
+
+    def _fail(self, *args: object) -> NoReturn:
+        raise ValueError(self._hint)
+
+    __str__ = __bool__ = __iter__ = __len__ = __eq__ = __ne__ = __hash__ = __contains__ = _fail
 
 
 StrictUndefined = Undefined
+sys.modules['jinja2.runtime'] = sys.modules[__name__]

@@ -17,7 +17,7 @@ use crate::template::values::errors::{
 };
 use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
-use arguments::{to_argument, to_plugin_data};
+use arguments::{is_passed_as_undefined, to_argument, to_plugin_data};
 use indexmap::IndexMap;
 use minijinja::{Error, ErrorKind as JinjaErrorKind, Value as JinjaValue};
 use protocol::value::Value;
@@ -190,15 +190,15 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
         };
         return Err(Error::new(unknown, format!("{} {name} is unknown", kind.as_str())));
     };
-    if call.is_undefined() {
-        return Err(call
-            .value
-            .get_attr("_")
-            .err()
-            .unwrap_or_else(|| Error::from(JinjaErrorKind::UndefinedError)));
+    if call.is_undefined() && !is_passed_as_undefined(&call.value) {
+        return Err(undefined_error(&call.value));
     }
     let args = std::iter::once(&call.value).chain(&call.positional).map(to_argument);
     run_with_views(&plugin, name, &args.collect::<Result<Vec<_>, _>>()?, call).map(to_jinja)
+}
+
+fn undefined_error(value: &JinjaValue) -> Error {
+    value.get_attr("_").err().unwrap_or_else(|| Error::from(JinjaErrorKind::UndefinedError))
 }
 
 /// Runs a plugin with `args` and the call's keyword arguments.
@@ -249,7 +249,15 @@ fn run_with_views(
     }
     taint::require_known(&format!("the {} `{name}`", plugin.kind.as_str()))?;
     result.map_err(|diagnostic| {
-        plugin_error(plugin.kind.as_str(), name, from_diagnostic(*diagnostic))
+        let named = call.named.iter().map(|(_, value)| value);
+        let mut values = std::iter::once(&call.value).chain(&call.positional).chain(named);
+        match values.find(|value| is_passed_as_undefined(value)) {
+            // Only the engine knows which variable is undefined.
+            Some(value) if diagnostic.summary.contains(plugins::UNDEFINED_ARGUMENT_ERROR) => {
+                undefined_error(value)
+            }
+            _ => plugin_error(plugin.kind.as_str(), name, from_diagnostic(*diagnostic)),
+        }
     })
 }
 

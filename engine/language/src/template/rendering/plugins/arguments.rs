@@ -2,6 +2,8 @@
 
 use crate::plugins::Argument;
 use crate::plugins::unknowns::blocking_unknown;
+use crate::template::before_2_19;
+use crate::template::values::call_arguments::{is_missing_else, is_undefined};
 use crate::template::values::containers::List;
 use crate::template::values::convert::to_data;
 use crate::template::values::frame::{self, Frame};
@@ -27,6 +29,9 @@ pub(super) fn to_plugin_data(value: Value) -> Result<Value, Error> {
 /// Converts an argument of a plugin. `hostvars`, its entries and `vars` become views, also as the
 /// items of a list, because copying them would render every variable.
 pub(super) fn to_argument(value: &JinjaValue) -> Result<Argument, Error> {
+    if is_passed_as_undefined(value) {
+        return Ok(Argument::Undefined);
+    }
     if let Some(path) = view_path(value) {
         return Ok(Argument::View(path));
     }
@@ -39,6 +44,11 @@ pub(super) fn to_argument(value: &JinjaValue) -> Result<Argument, Error> {
         _ => to_plugin_data(item.data()?).map(Argument::Data),
     };
     items.iter().map(item_argument).collect::<Result<_, _>>().map(Argument::List)
+}
+
+/// Returns true for an undefined value that a plugin may check for.
+pub(super) fn is_passed_as_undefined(value: &JinjaValue) -> bool {
+    is_undefined(value) && !is_missing_else(value) && before_2_19::plugins_receive_undefined()
 }
 
 /// Returns the key path by which the current template reaches this very scope, if it does.
