@@ -269,6 +269,31 @@ class LookupModule(LookupBase):
 }
 
 #[test]
+fn a_lookup_evaluates_bare_expressions_unless_they_come_from_a_host() {
+    let project = project(
+        false,
+        "
+    - {command: \"printf '%s|last' list\", register: printed}
+    - lineinfile: {path: '{{ playbook_dir }}/out', create: true, line: '{{ item }}'}
+      with_bare: ['list[0]', 'added.size', '[2, 3] | last', two words, missing | last, '{{ printed.stdout }}']",
+    );
+    project.write(
+        "lookup_plugins/bare.py",
+        "from ansible.plugins.lookup import LookupBase
+class LookupModule(LookupBase):
+    def run(self, terms, variables=None, **options):
+        self._templar.available_variables = variables | {'added': {'size': 2}}
+        return [self._templar.template(term, convert_bare=True, fail_on_undefined=False) for term in terms]
+",
+    );
+    project.run(0, APPLY);
+    assert_eq!(
+        project.lines("out"),
+        ["1", "2", "3", "two words", "{{ missing | last }}", "list|last"]
+    );
+}
+
+#[test]
 fn action_processes_share_one_import_of_the_plugin() {
     let project = project(false, "");
     project.write("site.yaml", "- hosts: all\n  gather_facts: false\n  tasks: [meet: {}]\n");

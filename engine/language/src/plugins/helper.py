@@ -360,21 +360,29 @@ class Templar:
     def _available_variables(self):
         return self.available_variables
 
-    def template(self, value, overrides=None, **others):
+    def template(self, value, overrides=None, convert_bare=False, fail_on_undefined=None, **others):
         # Its entries are data, and templating them would read them all.
         if isinstance(value, views.View) and not any(map(self.is_template, texts(value))):
             return value.copy()
         if isinstance(value, collections.abc.Mapping):
-            return {key: self.template(item, overrides) for key, item in value.items()}
+            return {key: self.template(item, overrides, fail_on_undefined=fail_on_undefined) for key, item in value.items()}
         if isinstance(value, (list, tuple)):
-            return [self.template(item, overrides) for item in value]
-        if not isinstance(value, str) or not self.is_template(value):
+            return [self.template(item, overrides, fail_on_undefined=fail_on_undefined) for item in value]
+        is_bare = convert_bare and self._is_bare_expression(value)
+        if not is_bare and not self.is_template(value):
             return value
         searchpath = self.environment.loader.searchpath
         searchpath = [searchpath] if isinstance(searchpath, str) else list(map(str, searchpath))
-        return program.ask('render', value, views.added_variables(self.available_variables), dict(overrides or {}, searchpath=searchpath))
+        options = dict(overrides or {}, searchpath=searchpath, convert_bare=is_bare, fail_on_undefined=fail_on_undefined is not False)
+        return program.ask('render', value, views.added_variables(self.available_variables), options)
 
     do_template = template
+
+    def _is_bare_expression(self, value: object) -> bool:
+        """Returns true for a string without braces that starts with a variable or has a filter."""
+        if not isinstance(value, str) or is_template(value):
+            return False
+        return '|' in value or value.partition('.')[0].partition('[')[0] in self.available_variables
 
     def is_template(self, value):
         return isinstance(value, str) and is_template(value) and value not in program.data

@@ -295,28 +295,46 @@ pub(crate) fn handle_plugin_request(
             call_through_template(kind, &name, args, kwargs, frame).map(Some)
         }
         PluginRequest::Render(text, variables, options) => {
-            let (location, frame) = (
-                SourceLocation::synthetic("a plugin's text"),
-                frame.with_variables(variables.into_iter().collect()),
-            );
-            let (search_path, options): (Vec<_>, Vec<_>) =
-                options.iter().partition(|(name, _)| name == "searchpath");
-            let directories = search_path.iter().filter_map(|(_, list)| list.as_list()).flatten();
-            let directories = directories.map(|directory| directory.to_string().into()).collect();
-            let options: Vec<(&str, String)> =
-                options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
-            let rendered = files::with_search_path(directories, || match options.as_slice() {
-                [] => evaluate::evaluate(&text, &location, &frame)
-                    .map_err(|diagnostic| from_diagnostic(*diagnostic))
-                    .and_then(|v| to_data(&v)),
-                options => files::render_file(&text, options, &location, &frame)
-                    .map_err(|diagnostic| from_diagnostic(*diagnostic)),
-            });
-            rendered.and_then(to_plugin_data).map(Some)
+            render(text, options, &frame.with_variables(variables.into_iter().collect())).map(Some)
         }
         PluginRequest::Work(..) => {
             Err(template_error("only action plugins can run operations on hosts"))
         }
+    }
+}
+
+/// Renders a text for a plugin's `Templar`. The options that are not its own are Jinja's.
+fn render(
+    mut text: String,
+    mut options: Vec<(String, Value)>,
+    frame: &Arc<Frame>,
+) -> Result<Value, Error> {
+    let mut take = |wanted: &str| {
+        let index = options.iter().position(|(name, _)| name == wanted)?;
+        Some(options.remove(index).1)
+    };
+    if take("convert_bare").is_some_and(|is_bare| is_bare.truthy()) {
+        // Any other string may come from a host.
+        if !frame.is_user_written(&text) {
+            return Ok(text.into());
+        }
+        text = format!("{{{{ {text} }}}}");
+    }
+    let tolerates_undefined = take("fail_on_undefined").is_some_and(|fails| !fails.truthy());
+    let search_path = take("searchpath");
+    let directories = search_path.iter().filter_map(Value::as_list).flatten();
+    let directories = directories.map(|directory| directory.to_string().into()).collect();
+    let options: Vec<(&str, String)> =
+        options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
+    let location = SourceLocation::synthetic("a plugin's text");
+    let rendered = files::with_search_path(directories, || match options.as_slice() {
+        [] => evaluate::evaluate(&text, &location, frame).map(|value| to_data(&value)),
+        options => files::render_file(&text, options, &location, frame).map(Ok),
+    });
+    match rendered {
+        Err(error) if tolerates_undefined && error.kind == ErrorKind::Undefined => Ok(text.into()),
+        Err(error) => Err(from_diagnostic(*error)),
+        Ok(value) => to_plugin_data(value?),
     }
 }
 
