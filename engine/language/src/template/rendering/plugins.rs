@@ -295,7 +295,7 @@ pub(crate) fn handle_plugin_request(
             call_through_template(kind, &name, args, kwargs, frame).map(Some)
         }
         PluginRequest::Render(text, variables, options) => {
-            render(text, options, &frame.with_variables(variables.into_iter().collect())).map(Some)
+            render(text, variables, options, frame).map(Some)
         }
         PluginRequest::Work(..) => {
             Err(template_error("only action plugins can run operations on hosts"))
@@ -306,6 +306,7 @@ pub(crate) fn handle_plugin_request(
 /// Renders a text for a plugin's `Templar`. The options that are not its own are Jinja's.
 fn render(
     mut text: String,
+    variables: Vec<(String, Value)>,
     mut options: Vec<(String, Value)>,
     frame: &Arc<Frame>,
 ) -> Result<Value, Error> {
@@ -327,6 +328,7 @@ fn render(
     let options: Vec<(&str, String)> =
         options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
     let location = SourceLocation::synthetic("a plugin's text");
+    let frame = &frame.with_variables(variables.into_iter().collect());
     let rendered = files::with_search_path(directories, || match options.as_slice() {
         [] => evaluate::evaluate(&text, &location, frame).map(|value| to_data(&value)),
         options => files::render_file(&text, options, &location, frame).map(Ok),
