@@ -36,6 +36,10 @@ impl ServiceOption {
             ("image", Some(name)) if !self.wanted.as_str().unwrap_or_default().contains('@') => {
                 json!(name.split('@').next())
             }
+            // Docker keeps the spelling of the client that set them, such as Ansible.
+            ("cap_add" | "cap_drop", _) => existing.as_array().map_or(Json::Null, |names| {
+                names.iter().filter_map(Json::as_str).map(full_capability_name).collect()
+            }),
             _ => existing.clone(),
         }
     }
@@ -46,6 +50,14 @@ impl ServiceOption {
             "healthcheck" | "rollback_config" => Strictness::AllowMorePresent,
             _ => Strictness::Strict,
         }
+    }
+}
+
+/// Spells a capability as Docker's CLI does: `CAP_NET_ADMIN` or `ALL`.
+fn full_capability_name(name: &str) -> String {
+    match name.to_uppercase() {
+        full if full == "ALL" || full.starts_with("CAP_") => full,
+        name => format!("CAP_{name}"),
     }
 }
 
@@ -114,11 +126,7 @@ pub(super) fn wanted_options(
         options.add(name, given.map(|g| json!(g)));
     }
     let capabilities = |given: &Option<Vec<String>>| {
-        let full = |name: &String| match name.to_uppercase() {
-            all if all == "ALL" || all.starts_with("CAP_") => all,
-            name => format!("CAP_{name}"),
-        };
-        given.as_ref().map(|list| json!(list.iter().map(full).collect::<Vec<_>>()))
+        given.as_ref().map(|list| list.iter().map(|name| full_capability_name(name)).collect())
     };
     options.add("cap_add", capabilities(&args.cap_add));
     options.add("cap_drop", capabilities(&args.cap_drop));
@@ -583,5 +591,17 @@ mod tests {
         let image =
             ServiceOption { name: "image", path: "I", wanted: json!("web:1"), shape: Shape::Value };
         assert_eq!(image.current_value(&json!({"I": "web:1@sha256:12"})), json!("web:1"));
+    }
+
+    #[test]
+    fn capabilities_are_compared_in_any_spelling() {
+        for name in ["cap_add", "cap_drop"] {
+            let option = ServiceOption { name, path: "C", wanted: json!([]), shape: Shape::Set };
+            assert_eq!(
+                option.current_value(&json!({"C": ["NET_ADMIN", "cap_sys_time", "all"]})),
+                json!(["CAP_NET_ADMIN", "CAP_SYS_TIME", "ALL"])
+            );
+            assert_eq!(option.current_value(&json!({})), Json::Null);
+        }
     }
 }
