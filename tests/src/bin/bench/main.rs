@@ -214,10 +214,10 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Some(Benchmark::Names { names }) => aliases::measure(cli.hosts, *names, cli.rounds),
         Some(Benchmark::Packages) => packages::measure(cli.rounds, &peers::ensure_installed()?),
         Some(Benchmark::PythonModules) => {
-            python_modules::measure(cli.rounds, &::tests::python::ansible_bin_dir()?)
+            python_modules::measure(cli.rounds, &peers::ensure_installed_with_collections()?)
         }
         Some(Benchmark::Roles { names }) => {
-            roles::measure(names, cli.rounds, &::tests::python::ansible_bin_dir()?)
+            roles::measure(names, cli.rounds, &peers::ensure_installed_with_collections()?)
         }
         Some(Benchmark::Scale { hosts }) => scale::measure(*hosts),
         Some(Benchmark::Trips { delay, tasks }) => {

@@ -5,11 +5,19 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use tests::{Hosts, python};
 
-const PEERS: [&str; 2] = ["ansible-core==2.21.5", "pyinfra==3.10"];
+const ANSIBLE_CORE: &str = "ansible-core==2.21.5";
+const PEERS: [&str; 2] = [ANSIBLE_CORE, "pyinfra==3.10"];
 
 /// Returns the directory with the peers' executables, installing them on first use.
 pub(super) fn ensure_installed() -> Result<PathBuf, Failure> {
     Ok(python::ensure_ansible_venv("peers-2.21", &PEERS)?.join("bin"))
+}
+
+/// Like [`ensure_installed`], for ansible-core with its collections. Volant fails with the later
+/// release that the tests use.
+pub(super) fn ensure_installed_with_collections() -> Result<PathBuf, Failure> {
+    let packages = [ANSIBLE_CORE, "ansible==14.5.0"];
+    Ok(python::ensure_ansible_venv("peers-2.21-collections", &packages)?.join("bin"))
 }
 
 /// Returns the environment variables that make ansible-core use Mitogen, installing it on first
