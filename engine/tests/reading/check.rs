@@ -109,6 +109,20 @@ fn all_errors_are_reported_together() {
 }
 
 #[test]
+fn parallel_is_an_argument_of_gather_facts_but_not_of_setup() {
+    let check_task = |task: &str| {
+        let playbook = format!("- hosts: all\n  tasks:\n    - {task}\n");
+        check(directory_with(&[("site.yaml", &playbook)]).path(), &[])
+    };
+    for value in ["true", "\"{{ wanted | default(omit) }}\""] {
+        let output = check_task(&format!("gather_facts: {{parallel: {value}}}"));
+        assert!(output.starts_with("exit 0") && output.contains("nothing wrong"), "{output}");
+    }
+    let output = check_task("setup: {parallel: true}");
+    assert!(output.contains("`setup` has no argument `parallel`"), "{output}");
+}
+
+#[test]
 fn undefined_names_are_errors_only_with_a_known_inventory() {
     let files = [
         ("site.yaml", "- hosts: all\n  tasks:\n    - debug: {msg: \"{{ port }} {{ colour }}\"}\n"),

@@ -125,10 +125,7 @@ fn argument_error(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
         return action_argument_error(task, action, has_defaults);
     }
     let module = modules::registry::find(name)?;
-    let mut args: Map = task
-        .action
-        .args
-        .iter()
+    let mut args: Map = module_arguments(task)
         .filter(|(k, v)| has_argument(module, k) || !may_be_omitted(v))
         .map(|(k, v)| (Value::str(k), v.raw_value()))
         .collect();
@@ -140,6 +137,13 @@ fn argument_error(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
         known.retain(|name, _| args.contains_key(name));
         !is_left_to_original(task, &known)
     })
+}
+
+/// Returns the arguments that a task passes to its module. `gather_facts` runs `setup`, and has one
+/// argument of its own.
+fn module_arguments(task: &Task) -> impl Iterator<Item = &(String, Node)> {
+    let is_gather_facts = short_name(&task.action.module) == "gather_facts";
+    task.action.args.iter().filter(move |(name, _)| !(is_gather_facts && name == "parallel"))
 }
 
 /// Returns a task's arguments, with templates as unknown values.
@@ -154,7 +158,7 @@ fn literal_arguments(task: &Task) -> Map {
             _ => node.raw_value(),
         }
     }
-    task.action.args.iter().map(|(name, node)| (Value::str(name), literal(node))).collect()
+    module_arguments(task).map(|(name, node)| (Value::str(name), literal(node))).collect()
 }
 
 /// Returns true if the original of the task's module has to judge these arguments.
@@ -186,7 +190,7 @@ pub fn implementation_warnings(task: &Task) -> Vec<Diagnostic> {
 /// `omit`.
 pub fn omittable_unknown_argument_error(task: &Task) -> Option<Diagnostic> {
     let module = modules::registry::find(short_name(&task.action.module))?;
-    let args = task.action.args.iter().filter(|(_, value)| may_be_omitted(value));
+    let args = module_arguments(task).filter(|(_, value)| may_be_omitted(value));
     let omittable_args: Map =
         args.map(|(name, value)| (Value::str(name), value.raw_value())).collect();
     let error = reject_unknown(module.name, &omittable_args, (module.arguments)()).err()?;
