@@ -32,7 +32,9 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
     let verbosity = args.get("verbosity").and_then(Value::as_int).unwrap_or(0);
     if verbosity > i64::from(ctx.run.fleet.options.verbosity) {
         let mut returns = Map::default();
-        returns.insert("skipped_reason".into(), "Verbosity threshold not met.".into());
+        for name in ["skipped_reason", "msg"] {
+            returns.insert(name.into(), "Verbosity threshold not met.".into());
+        }
         return Ok(ActionResult {
             status: plan::event::Status::Skipped,
             ..ActionResult::ok(returns)
