@@ -52,7 +52,7 @@ impl Cluster {
             tail.replace("{{ inventory_dir }}/..", &self.programs().to_string_lossy())
         );
         text += &self.hosts.connection_variables();
-        text += &format!("    zookeeper_tick: 500\n{variables}");
+        text += &format!("    zookeeper_tick: 1000\n{variables}");
         std::fs::write(self.checkout.path("inventory/jubatus.yaml"), text).unwrap();
     }
 
@@ -299,7 +299,8 @@ fn one_machine_runs_three_servers() {
 
     // A program that does not start takes down only one server, even if it is applied again.
     std::fs::copy("/bin/false", cluster.programs().join("jubaclassifier")).unwrap();
-    let short_timeout = ["-e", "jubatus_timeout=3"];
+    // The timeout outlasts the session of the stopped server.
+    let short_timeout = ["-e", "jubatus_timeout=12"];
     for _ in 0..2 {
         cluster
             .engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], &short_timeout)

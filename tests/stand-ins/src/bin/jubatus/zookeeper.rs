@@ -7,10 +7,9 @@ use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-const SESSION_TIMEOUT: Duration = Duration::from_secs(4);
-/// How long a program tries to reconnect before it exits: the default of Jubatus's
-/// `--zookeeper_timeout`.
-const RECONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The default of Jubatus's `--zookeeper_timeout`. A program also tries to reconnect for this long
+/// before it exits.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_MESSAGE_BYTES: u32 = 1 << 20;
 
 const CREATE: i32 = 1;
@@ -156,7 +155,7 @@ fn attach(
     id: i64,
     password: &[u8],
 ) -> Result<(TcpStream, i64, Vec<u8>), SessionError> {
-    let deadline = Instant::now() + RECONNECT_TIMEOUT;
+    let deadline = Instant::now() + SESSION_TIMEOUT;
     let mut last_error = String::from("none is named");
     loop {
         for server in servers.split(',') {
