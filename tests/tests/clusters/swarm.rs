@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tests::checkout::Checkout;
 use tests::hosts::SERVICE_PACKAGES;
 use tests::program::repository_root;
-use tests::{Hosts, Program, Run, conda};
+use tests::{Hosts, Program, Run, conda, poll_for};
 
 const SECRET: &str = "a secret that nobody may see";
 /// A firewall that allows only ssh.
@@ -140,8 +140,13 @@ impl Cluster {
 
     /// Queries the database from a host, through the virtual IP.
     fn query(&self, index: usize, sql: &str) -> String {
+        self.query_within(index, sql, 120)
+    }
+
+    /// Like `query`, but waits only `seconds` for the connection.
+    fn query_within(&self, index: usize, sql: &str, seconds: u32) -> String {
         let line = format!(
-            "PGPASSWORD={} PGCONNECT_TIMEOUT=3 psql -h {} -p 9999 -U app app -Atqc \"{sql}\" 2>&1 || true",
+            "PGPASSWORD={} PGCONNECT_TIMEOUT={seconds} psql -h {} -p 9999 -U app app -Atqc \"{sql}\" 2>&1 || true",
             self.password(),
             self.virtual_ip()
         );
@@ -153,11 +158,13 @@ impl Cluster {
     fn expect_written(&self, index: usize, word: &str) {
         let end = Instant::now() + Duration::from_secs(120);
         loop {
-            let output = self.query(
+            // An attempt can hang while the virtual IP moves.
+            let output = self.query_within(
                 index,
                 &format!(
                     "CREATE TABLE IF NOT EXISTS words (word text); TRUNCATE words; INSERT INTO words VALUES ('{word}') RETURNING word"
                 ),
+                10,
             );
             if output.ends_with(word) {
                 return;
@@ -312,6 +319,10 @@ fn three_servers_become_a_cluster_that_survives_one() {
     cluster.hosts.replace(0).unwrap();
     close_ports(&cluster.hosts, 0);
     cluster.expect_written(2, "two");
+    let leader = "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' 2>&1 || true";
+    let has_leader = |index| cluster.hosts.sh(index, leader).contains(" Leader");
+    let elected = poll_for(Duration::from_secs(180), || (1..3).all(has_leader).then_some(()));
+    assert!(elected.is_some(), "{}", cluster.hosts.sh(1, leader));
     expect_refused(
         &cluster.plan(3, &["--limit", "swarm-0"]),
         "swarm-0",
