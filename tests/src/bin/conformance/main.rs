@@ -22,6 +22,9 @@ const COLLECTIONS: &str = "ansible==14.5.0";
 /// targets. It is older than the one that `COLLECTIONS` ships with, but those collections support it.
 const HOST_ANSIBLE_CORE: &str = "ansible-core==2.19.14";
 
+/// Where pip installs packages on the hosts.
+const HOST_PYTHON_PACKAGES: &str = "/usr/local/lib/python3.11/dist-packages";
+
 /// Packages that the targets use on their host, including Python for some of their checks. engine
 /// itself needs none of them.
 const PACKAGES: [&str; 21] = [
@@ -72,8 +75,8 @@ const COLLECTION_PACKAGES: [&str; 19] = [
     COLLECTIONS,
 ];
 
-/// The timeout for one target.
-const TIMEOUT_SECONDS: u32 = 300;
+/// The timeout for one target. It only ends a hang: generating keys takes minutes on a busy machine.
+const TIMEOUT_SECONDS: u32 = 900;
 
 /// Tasks with a known result: one must succeed and the others must fail.
 const CANARIES: [(&str, &str, bool); 5] = [
@@ -283,6 +286,18 @@ struct Outcome {
     duration: Duration,
 }
 
+/// Links the installed collection's libraries into the directory that holds its targets, which hides
+/// that collection from Python's imports. Its plugins stay out, because they would replace engine's.
+fn link_plugin_libraries(host: &Hosts, collection: &Path) -> Result<(), Failure> {
+    let plugins = host.root(0).join("conf").join(collection).join("plugins");
+    std::fs::create_dir_all(&plugins)?;
+    for library in ["module_utils", "plugin_utils"] {
+        let installed = Path::new(HOST_PYTHON_PACKAGES).join(collection).join("plugins");
+        std::os::unix::fs::symlink(installed.join(library), plugins.join(library))?;
+    }
+    Ok(())
+}
+
 fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure> {
     let ignore_errors = cli.all;
     let (collection, name) = target.split_name();
@@ -318,6 +333,7 @@ fn run_target(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failu
                 let directory = Path::new("ansible_collections").join(namespace).join(collection);
                 std::fs::create_dir_all(conf.join(&directory))?;
                 std::os::unix::fs::symlink("/conf/test", conf.join(&directory).join("tests"))?;
+                link_plugin_libraries(host, &directory)?;
                 format!("/conf/{}/tests/integration", directory.display())
             }
             None => "/conf/test/integration".to_owned(),
