@@ -67,8 +67,16 @@
   reason: engine also accepts the path of a .deb as a name, as apt-get does; ansible-core requires `deb`.
 - module: "apt"
   case: 23
-  keys: ["*.changed"]
-  reason: engine reports every package list update; ansible-core only if an apt timestamp changed.
+  keys: ["check.changed", "plan"]
+  reason: A plan cannot know whether an update will fetch new package lists.
+- module: "debconf"
+  case: 14
+  keys: ["check.current.*"]
+  reason: A plan returns the text that debconf will store; ansible-core's check mode returns the number as given.
+- module: "assemble"
+  case: 5
+  keys: ["check.backup_file"]
+  reason: ansible-core writes the backup even in check mode.
 - module: "cron"
   case: 15
   keys: ["*.backup_file"]
@@ -377,6 +385,10 @@
 - module: "template"
   keys: ["check.changed", "check.failed"]
   reason: A plan validates what it would write, and detects missing directories; ansible-core's check mode does not.
+- module: "gather_facts"
+  keys: ["*.ansible_facts._ansible_facts_gathered"]
+  only: ansible
+  reason: ansible-core's internal marker for `gathering = smart`.
 - module: "gather_facts"
   keys: ["*.failed_modules*", "*.ansible_facts"]
   failing: true
@@ -782,6 +794,10 @@
   fails: engine
   reason: engine rejects a CSR for a different private key; ansible-core regenerates the certificate on every run.
 - module: "community.mysql.mysql_db"
+  case: 19
+  keys: ["*.warnings.0"]
+  reason: engine warns about the errors that a forced import skips, and Ansible about its support for MariaDB.
+- module: "community.mysql.mysql_db"
   case: 22
   keys: ["host"]
   reason: engine checks for the import file before it creates the database.
@@ -925,6 +941,21 @@
   keys: ["*.failed", "host", "plan"]
   fails: engine
   reason: engine requires a URL for a new remote; ansible-core lets Flatpak use the working directory.
+- module: "community.postgresql.postgresql_db"
+  case: 20
+  keys: ["*.failed", "host"]
+  fails: ansible
+  reason: "The collection has removed `state: rename`, which engine keeps."
+- module: "community.postgresql.postgresql_db"
+  case: 28
+  keys: ["second.failed"]
+  fails: ansible
+  reason: engine replaces a directory that holds an earlier dump, as both programs do with a file.
+- module: "community.postgresql.postgresql_db"
+  case: 33
+  keys: ["*.failed"]
+  fails: engine
+  reason: A restore stops at the first error; Ansible reports success although statements have failed.
 - module: "community.postgresql.postgresql_db"
   case: 30
   keys: ["*.stderr*"]
@@ -1202,7 +1233,7 @@
   reason: Ansible's check mode always reports no change.
 - module: "community.general.locale_gen"
   case: 4
-  keys: ["first.changed", "host"]
+  keys: ["first.changed", "host", "plan"]
   reason: Ansible does not remove a locale if another locale in the list is already absent.
 - module: "community.general.dpkg_divert"
   keys: ["*.commands*", "*.messages*"]
