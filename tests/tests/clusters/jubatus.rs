@@ -265,10 +265,22 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.converge(&[]);
 
     // A new host joins both the ensemble and the cluster. Every process restarts, and the model
-    // survives.
+    // survives. The leader is not the last host, and must nevertheless restart last.
+    if cluster.leader(3) == Some(2) {
+        cluster.hosts.sh(2, "systemctl stop zookeeper");
+        poll_until(|| cluster.leader(2)).unwrap();
+        cluster.converge(&[]);
+    }
+    let leader = cluster.leader(2).unwrap();
+    cluster.expect_responding(0, &cluster.nodes(3));
     cluster.train(0, "kept");
     cluster.write_inventory(4, "");
     cluster.converge_as_planned();
+    let start_time = |index: &usize| -> u64 {
+        let show = "systemctl show -P ExecMainStartTimestampMonotonic zookeeper";
+        cluster.hosts.sh(*index, show).trim().parse().unwrap()
+    };
+    assert_eq!((0..3).max_by_key(start_time), Some(leader));
     cluster.expect_model(4, "kept");
     cluster.check();
     cluster.expect_responding(3, &cluster.nodes(4));

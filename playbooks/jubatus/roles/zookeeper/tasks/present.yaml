@@ -70,11 +70,13 @@
 - name: Decide whether to restart the server
   set_fact:
     zookeeper_outdated: "{{ zookeeper_unit is changed }}"
+    zookeeper_is_outdated_leader: "{{ zookeeper_unit is changed and zookeeper_mode_before == 'leader' }}"
 
-# Jubatus servers exit, and so lose their model, if the ensemble has no leader for several seconds.
+# Jubatus servers exit, and so lose their model, if the ensemble has no leader for several seconds. The leader restarts last, because
+# servers with different member lists may be unable to elect another.
 - name: Restart outdated servers one at a time
   include_tasks: restart.yaml
-  loop: "{{ ansible_play_hosts }}"
+  loop: "{{ ansible_play_hosts | reject('in', zookeeper_outdated_leaders) | list + zookeeper_outdated_leaders }}"
   loop_control:
     loop_var: zookeeper_turn
 

@@ -11,3 +11,6 @@ zookeeper_system: "{{ {'Debian': zookeeper_debian, 'RedHat': zookeeper_redhat}[a
 # Each archive is extracted into its own directory, so that a new version is installed next to the old one.
 zookeeper_unpacked: /opt/{{ zookeeper_archive | basename | regex_replace('\.tar\.gz$', '') }}
 zookeeper_mode_before: "{{ zookeeper_before.json.server_stats.server_state | default('none') }}"
+zookeeper_outdated_leaders: >-
+  {{ ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_is_outdated_leader', 'defined')
+     | selectattr('zookeeper_is_outdated_leader') | map(attribute='inventory_hostname') | list }}
