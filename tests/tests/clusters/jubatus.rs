@@ -329,6 +329,31 @@ fn one_machine_runs_three_servers() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn an_apply_fails_if_a_slow_zookeeper_restart_loses_the_model() {
+    let cluster = Cluster::new(1);
+    cluster.write_inventory(1, "");
+    cluster.converge(&[]);
+    cluster.train(0, "lost");
+
+    let drop_in = "/run/systemd/system/zookeeper.service.d";
+    cluster.hosts.sh(
+        0,
+        &format!(
+            "mkdir -p {drop_in}; printf '[Service]\\nExecStartPre=/bin/sleep 12\\n' >{drop_in}/slow.conf; systemctl daemon-reload"
+        ),
+    );
+    cluster.write_inventory(1, "    zookeeper_heap: 200m\n");
+    let run =
+        cluster.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], &[]).expect_exit(3);
+    assert!(run.err.contains("the model of the Jubatus cluster demo is lost"), "{}", run.err);
+
+    cluster.converge(&[]);
+    cluster.expect_responding(0, &cluster.nodes(1));
+    assert_eq!(cluster.query_proxy(0)["model"], json!([]));
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn jubactl_starts_servers_on_a_host_with_two_addresses() {
     let cluster = Cluster::new(1);
     // The supervisor registers under the first address, whereas the inventory names the second.

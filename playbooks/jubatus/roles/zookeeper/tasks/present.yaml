@@ -61,6 +61,10 @@
   vars:
     zookeeper_restart_now: "{{ zookeeper_mode_before not in ['leader', 'follower'] }}"
 
+- name: Record whether the server was started
+  set_fact:
+    zookeeper_was_started: "{{ zookeeper_unit is changed }}"
+
 - name: Check whether the server needs a restart
   import_tasks: unit.yaml
   vars:
@@ -71,6 +75,7 @@
   set_fact:
     zookeeper_outdated: "{{ zookeeper_unit is changed }}"
     zookeeper_is_outdated_leader: "{{ zookeeper_unit is changed and zookeeper_mode_before == 'leader' }}"
+    zookeeper_restarts: "{{ zookeeper_unit is changed or zookeeper_was_started }}"
 
 # Jubatus servers exit, and so lose their model, if the ensemble has no leader for several seconds. The leader restarts last, because
 # servers with different member lists may be unable to elect another.

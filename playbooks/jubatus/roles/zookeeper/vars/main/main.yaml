@@ -14,3 +14,14 @@ zookeeper_mode_before: "{{ zookeeper_before.json.server_stats.server_state | def
 zookeeper_outdated_leaders: >-
   {{ ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_is_outdated_leader', 'defined')
      | selectattr('zookeeper_is_outdated_leader') | map(attribute='inventory_hostname') | list }}
+zookeeper_has_restarted: >-
+  {{ ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_restarts', 'defined') | map(attribute='zookeeper_restarts') is any }}
+zookeeper_dump_url: http://127.0.0.1:{{ zookeeper_admin_port }}/commands/dump
+zookeeper_sessions_before: "{{ zookeeper_dump_before.json.session_id_to_ephemeral_paths | default({}) | dict2items }}"
+# Each Jubatus server that has the model owns an ephemeral znode in its cluster's `actives`.
+zookeeper_models_before: >-
+  {{ zookeeper_sessions_before | map(attribute='value') | flatten | select('match', '/jubatus/actors/.*/actives/') | map('dirname') | unique }}
+zookeeper_lost_models: >-
+  {{ zookeeper_models_before | difference(
+       zookeeper_sessions_before | selectattr('key', 'in', zookeeper_dump_after.json.session_id_to_ephemeral_paths)
+       | map(attribute='value') | flatten | map('dirname') | list) }}
