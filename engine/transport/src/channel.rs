@@ -56,7 +56,8 @@ pub struct Channel {
     pub stdout: Box<dyn AsyncRead + Send + Unpin>,
     /// Its standard error.
     pub stderr: Box<dyn AsyncRead + Send + Unpin>,
-    /// Resolves to its exit code.
+    /// Resolves to its exit code. Read `stdout` to its end first: over SSH, the code can arrive before
+    /// the last output, and awaiting it closes the session.
     pub exit_code: ExitCodeFuture,
 }
 

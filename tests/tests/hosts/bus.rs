@@ -324,6 +324,10 @@ fn workers_reach_the_hosts_of_their_site() {
     let outbound_inventory = "all:\n  hosts:\n    edge: {ansible_connection: bus}\n";
     let _edge = bus.start_worker("edge", &["agent"]);
     bus.apply(outbound_inventory, exits, &[]).expect_exit(0);
+    // ssh has the exit code while it still holds much of the output.
+    let long_output = "    - raw: head -c 8000000 /dev/zero | tr '\\0' x\n      register: long\n      no_log: true\n\
+                       \x20   - assert: {that: long.stdout | length == 8000000}\n";
+    bus.apply(&inventory, long_output, &[]).expect_exit(0);
     // A host that is lost behind a worker is unreachable.
     bus.apply(&inventory, "    - raw: kill -9 $PPID; sleep 5\n", &["-l", "node-0"]).expect_exit(4);
 

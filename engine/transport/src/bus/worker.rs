@@ -408,7 +408,7 @@ impl ControllerSession {
             }
         };
         self.send_outcome(channel, Ok(())).await;
-        let Channel { stdin, stdout, stderr, exit_code: ending } = program;
+        let Channel { stdin, stdout, stderr, exit_code } = program;
         let output_seen = Arc::new(Notify::new());
         tokio::spawn(self.clone().forward_stdin(channel, chunks, stdin));
         let [stdout_window, stderr_window] = send_windows;
@@ -426,6 +426,12 @@ impl ControllerSession {
             stderr_window,
             output_seen.clone(),
         ));
+        let stdout_abort = stdout_task.abort_handle();
+        let ending = async {
+            // This order is required: see `Channel::exit_code`.
+            let _ = stdout_task.await;
+            exit_code.await
+        };
         let exit_code = tokio::select! {
             code = ending => Some(code),
             // Give up if the host stops responding before the command's first output.
@@ -436,14 +442,14 @@ impl ControllerSession {
         let is_connection_lost = exit_code.is_none() || code == 255 && !transport.is_alive().await;
         self.send_to_controller(&FromWorker::Exited { channel, code, is_connection_lost }).await;
         if is_connection_lost {
-            stdout_task.abort();
+            stdout_abort.abort();
             stderr_task.abort();
             for stream in [Stream::Stdout, Stream::Stderr] {
                 self.send_to_controller(&FromWorker::OutputEnd { channel, stream }).await;
             }
         }
         // A background process that the command left behind may still be writing.
-        let _ = (stdout_task.await, stderr_task.await);
+        let _ = stderr_task.await;
         lock(&self.channels).remove(&channel);
     }
 
