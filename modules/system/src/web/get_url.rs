@@ -143,7 +143,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Err(ModuleError::Unknown(_)) if existing.is_none() && !host.is_live() => {
             return plan_download(args, host, dest_is_directory, outcome);
         }
-        response => response.map_err(|error| with_url_and_dest(error, args))?,
+        response => response.map_err(|error| no_response_error(error, args))?,
     };
     if response.status == Some(304) {
         return keep_existing_file(
@@ -185,13 +185,18 @@ fn plan_download(
     Ok(unknown_fields.into_iter().fold(outcome, |outcome, (name, value)| outcome.with(name, value)))
 }
 
-/// Adds `url`, without its password, and `dest` to a failure's result.
-fn with_url_and_dest(error: ModuleError, args: &Args) -> ModuleError {
+/// Adds the return values of a request that got no response to its failure.
+fn no_response_error(error: ModuleError, args: &Args) -> ModuleError {
     match error {
-        ModuleError::Failed(failure) => failure
-            .with("url", without_credentials(&args.url))
-            .with("dest", args.dest.display().to_string())
-            .into(),
+        ModuleError::Failed(failure) => {
+            let response = failure.message.clone();
+            failure
+                .with("status_code", -1)
+                .with("response", response)
+                .with("url", without_credentials(&args.url))
+                .with("dest", args.dest.display().to_string())
+                .into()
+        }
         unknown => unknown,
     }
 }
@@ -536,6 +541,11 @@ mod tests {
         );
         let refused = json!({"url": "http://127.0.0.1:1/x", "dest": "/scratch/h"});
         assert!(harness.expect_failure(&MODULE, refused.clone()).starts_with("Request failed: "));
+        let Err(ModuleError::Failed(failure)) = harness.run(true, &MODULE, refused.clone()).result
+        else {
+            panic!("the request did not fail")
+        };
+        assert_eq!(failure.returns["status_code"].to_string(), "-1");
         let planned = harness.run(false, &MODULE, refused);
         let content = planned.changes[0]
             .fields

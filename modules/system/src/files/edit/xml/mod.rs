@@ -254,7 +254,7 @@ fn run_operation(
             editor.shown,
             serde_json::json!(locations).to_string().replace("\",\"", "\", \"")
         );
-        return Ok((outcome.with("matches", Value::list([])).with("msg", msg), Operation::Query));
+        return Ok((outcome.with("matches", locations).with("msg", msg), Operation::Query));
     }
     if args.count {
         let count = editor.select(expression)?.len() as i64;

@@ -169,6 +169,10 @@ fn answers_queries() {
         return_value_text(&outcome, "msg"),
         r#"selector '//beer' match: ["/business/beers/beer[1]", "/business/beers/beer[2]"]"#
     );
+    assert_eq!(
+        return_value_text(&outcome, "matches"),
+        "['/business/beers/beer[1]', '/business/beers/beer[2]']"
+    );
     let mut harness = ModuleHarness::new();
     let (outcome, changes) =
         harness.apply(&MODULE, json!({"xmlstring": "<a><b/></a>", "xpath": "/a/b", "value": "1"}));
