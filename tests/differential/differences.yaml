@@ -140,6 +140,11 @@
   keys: ["*.failed"]
   fails: ansible
   reason: The hosts have no kernel modules and no /proc/modules, without which Ansible fails.
+- module: "community.general.modprobe"
+  keys: ["*.params"]
+  failing: true
+  only: ansible
+  reason: engine's failures do not repeat the arguments.
 - module: "community.general.pamd"
   keys: ["host"]
   reason: engine leaves other rules' lines unchanged, and writes no timestamp to the file.
@@ -241,8 +246,12 @@
   keys: ["*.failed"]
   fails: ansible
   reason: ansible-core does not recognise its own working copy in a directory with an @ in its name.
+- module: "subversion"
+  case: 12
+  keys: ["first.before*"]
+  reason: engine reports that there was no working copy; ansible-core reports the one that it has just created.
 - module: "wait_for_connection"
-  keys: ["check.skipped"]
+  keys: ["check.skipped", "check.msg"]
   only: ansible
   reason: A plan has connected already.
 - module: "yum_repository"
@@ -258,6 +267,11 @@
   case: 16
   keys: ["second.changed"]
   reason: ansible-core sets attributes on every run if the file system does not store them.
+- module: "yum_repository"
+  case: 18
+  keys: ["*.failed", "host"]
+  fails: ansible
+  reason: engine still accepts the options that ansible-core 2.22 has removed.
 - module: "dnf"
   keys: ["check.msg"]
   reason: ansible-core returns a check mode notice in this key.
@@ -517,7 +531,7 @@
   reason: engine has examined one more file when it reaches the limit.
 - module: "find"
   case: 36
-  keys: ["*.failed"]
+  keys: ["*.failed", "plan"]
   fails: engine
   reason: ansible-core finds nothing for an invalid expression; engine reports the error.
 - module: "cron"
@@ -552,6 +566,10 @@
   case: 26
   keys: ["*.checksum_*", "*.md5sum", "host"]
   reason: The server echoes header names as received; engine sends them as written.
+- module: "get_url"
+  keys: ["*.response"]
+  failing: true
+  reason: Without a response, the value is the error message, which engine words itself.
 - module: "git"
   case: 12
   keys: ["first.msg"]
@@ -675,8 +693,9 @@
   reason: A connection failure is reported with the operating system's error message.
 - module: "uri"
   case: 48
-  keys: ["*.failed"]
-  fails: engine
+  keys: ["*.status", "*.redirected", "*.cookies*", "*.content-*", "*.last-modified"]
+  failing: true
+  only: ansible
   reason: engine does not return the response if it cannot save it.
 - module: "community.crypto.x509_certificate"
   keys: ["*.notAfter", "*.notBefore", "*.serial_number", "*.certificate"]
@@ -709,6 +728,10 @@
   case: 26
   keys: ["*.warnings*"]
   reason: engine warns about missing containers.
+- module: "community.docker.docker_network"
+  case: 14
+  keys: ["host"]
+  reason: A recreated network keeps the settings that the task omits; Ansible drops its labels.
 - module: "community.docker.docker_container"
   keys: ["after.*.mount*"]
   reason: Mount names differ between hosts.
@@ -774,7 +797,7 @@
   reason: Documented in this place, returned in another; engine returns both.
 - module: "sysvinit"
   case: 1
-  keys: ["*.changed", "*.status.stopped.*", "host"]
+  keys: ["*.changed", "*.status.stopped.*", "host", "plan"]
   reason: engine uses the script's status exit code; ansible-core searches the output for keywords, which this script does not print.
 - module: "sysvinit"
   case: 6
@@ -821,6 +844,10 @@
   case: 29
   keys: ["host"]
   reason: engine validates the arguments first; ansible-core creates the user, and then fails.
+- module: "community.mysql.mysql_user"
+  case: 27
+  keys: ["first.password_changed"]
+  reason: Only the expiry changes, which Ansible reports as a changed password.
 - module: "community.postgresql.postgresql_db"
   case: 31
   keys: ["*.msg"]
@@ -1045,6 +1072,14 @@
   keys: ["*.commands*", "*.msg"]
   only: ansible
   reason: The commands that were run, and ufw's output.
+- module: "community.general.ufw"
+  case: 5
+  keys: ["first.changed"]
+  reason: While ufw is inactive, Ansible changes the policy but reports no change.
+- module: "community.general.ufw"
+  case: 10
+  keys: ["second.changed"]
+  reason: While ufw is inactive, Ansible reports `logging` as changed on every run.
 - module: "community.docker.docker_host_info"
   keys: ["*.host_info.ID", "*.SystemTime", "*.NGoroutines", "*.NFd", "*.Status", "*.ImageID", "*.EndpointID", "*.NetworkID", "*.CreatedAt", "*.disk_usage.Volumes.*"]
   reason: IDs and times differ between Docker daemons; volumes are unordered.
@@ -1070,6 +1105,21 @@
 - module: "community.docker.docker_prune"
   keys: ["check.msg", "*.containers.*", "*.images.*.Deleted", "*.builder_cache_caches_deleted*", "after.*buildNodeID*"]
   reason: The IDs of pruned objects differ; if nothing was pruned, engine returns an empty list.
+- module: "community.docker.docker_prune"
+  keys: ["check.changed", "check.skipped"]
+  reason: A plan lists what would be removed; Ansible's check mode skips the task.
+- module: "community.docker.docker_prune"
+  case: 6
+  keys: ["plan"]
+  reason: A plan cannot tell which build cache records Docker would remove, and lists a command that will run.
+- module: "community.docker.docker_prune"
+  case: 7
+  keys: ["plan"]
+  reason: A plan cannot tell which build cache records Docker would remove, and lists a command that will run.
+- module: "community.docker.docker_prune"
+  case: 8
+  keys: ["plan"]
+  reason: A plan cannot tell which build cache records Docker would remove, and lists a command that will run.
 - module: "community.docker.docker_swarm"
   keys: ["*.swarm_facts*"]
   reason: IDs, keys and times differ between swarms, and Ansible clears settings that the task omits; the settings are compared on the host.
@@ -1175,9 +1225,8 @@
   reason: A quote within a string is doubled, which is valid in every server mode.
 - module: "community.mysql.mysql_query"
   case: 2
-  keys: ["*.failed"]
-  fails: ansible
-  reason: ansible-core fails to return decimal numbers.
+  keys: ["*.query_result.0.0.h"]
+  reason: engine returns a time as the server prints it; Ansible omits the leading zero.
 - module: "community.postgresql.postgresql_ping"
   keys: ["*.conn_err_msg"]
   reason: engine omits the trailing newline.
@@ -1245,6 +1294,10 @@
 - module: "ansible.posix.mount"
   keys: ["after.*/etc/fstab.*"]
   reason: A backup has the time in its name.
+- module: "ansible.posix.mount"
+  case: 16
+  keys: ["*.opts"]
+  reason: engine redacts `opts` in the result, as ansible-core did before 2.22, which redacts only its output.
 
 # Through symlinks.
 - module: "*"
@@ -1258,7 +1311,7 @@
 - module: "lineinfile"
   table: links
   case: 64
-  keys: ["host"]
+  keys: ["host", "metadata"]
   reason: The backup is created next to the symlink's target.
 - module: "copy"
   table: links
@@ -1286,17 +1339,17 @@
 - module: "lineinfile"
   table: links
   case: 20
-  keys: ["host"]
+  keys: ["host", "plan"]
   reason: Owner and mode apply to the edited file; ansible-core sets them on the symlink, where they have no effect.
 - module: "replace"
   table: links
   case: 27
-  keys: ["host"]
+  keys: ["host", "plan"]
   reason: Owner and mode apply to the edited file; ansible-core sets them on the symlink, where they have no effect.
 - module: "blockinfile"
   table: links
   case: 30
-  keys: ["host", "*.msg"]
+  keys: ["host", "*.msg", "plan"]
   reason: Owner and mode apply to the edited file; ansible-core sets them on the symlink, where they have no effect.
 - module: "template"
   table: links
@@ -1328,7 +1381,7 @@
 - module: "copy"
   table: links
   case: 66
-  keys: ["*.mode", "host"]
+  keys: ["*.mode", "host", "metadata", "plan"]
   reason: For a file with an ACL, engine preserves the group's permissions, but not the ACL.
 - module: "ansible.posix.authorized_key"
   table: links
@@ -1341,6 +1394,14 @@
   keys: ["*.failed", "host", "plan"]
   fails: engine
   reason: engine generates no keys if a user's symlink in their home points to a path that they do not own.
+- module: "user"
+  case: 1
+  keys: ["*.groups"]
+  reason: engine sorts the groups by name; ansible-core lists them in the order of /etc/group.
+- module: "user"
+  case: 7
+  keys: ["*.groups"]
+  reason: engine sorts the groups by name; ansible-core lists them in the order of /etc/group.
 - module: "known_hosts"
   table: links
   case: 73
@@ -1371,7 +1432,7 @@
 - module: "community.general.sudoers"
   table: links
   case: 91
-  keys: ["host"]
+  keys: ["host", "plan"]
   reason: engine replaces the symlink with the rule file; Ansible writes to the target and restricts its mode.
 - module: "community.general.crypttab"
   keys: ["*.gid", "*.group", "*.mode", "*.owner", "*.size", "*.state", "*.uid"]
@@ -1390,7 +1451,7 @@
 - module: "unarchive"
   table: links
   case: 105
-  keys: ["host"]
+  keys: ["host", "plan"]
   reason: engine replaces the symlink with the file, as tar does; ansible-core treats it as already extracted.
 - module: "links"
   keys: ["after.* /root/secret*"]
@@ -1437,6 +1498,17 @@
   case: 65
   keys: ["host"]
   reason: Both stop at the first path that the user may not change; engine proceeds in name order.
+- module: "file"
+  table: links
+  case: 15
+  keys: ["*.failed", "host"]
+  fails: engine
+  reason: engine does not follow a user's symlink to a file of another user; ansible-core sets the target's mode.
+- module: "file"
+  table: links
+  case: 58
+  keys: ["second.changed", "host"]
+  reason: ansible-core links again on every run, and leaves its temporary link behind.
 
 # Keys and certificates.
 - module: "community.crypto.*"
@@ -1538,6 +1610,10 @@
   table: users-docker
   keys: ["*.image.RootFS.Layers.*", "host"]
   reason: Each host has its own image, and service containers have random names.
+- module: "community.docker.docker_image"
+  case: 0
+  keys: ["plan"]
+  reason: A plan does not ask the registry whether it has the image, and lists the push as a command that will run.
 - module: "community.docker.docker_image_build"
   table: users-docker
   case: 29
@@ -1555,6 +1631,18 @@
   keys: ["*.failed", "host"]
   fails: ansible
   reason: Ansible runs composer through PHP, which the hosts do not have.
+- module: "community.general.composer"
+  case: 1
+  keys: ["plan"]
+  reason: A plan looks for the package in composer.json, which the stand-in for Composer does not write.
+- module: "community.general.composer"
+  case: 7
+  keys: ["plan"]
+  reason: A plan looks for the package in composer.json, which the stand-in for Composer does not write.
+- module: "community.general.composer"
+  case: 8
+  keys: ["plan"]
+  reason: A plan cannot predict `dump-autoload`, and lists it as a command that will run.
 - module: "community.general.gem"
   table: users-programs
   keys: ["host"]
@@ -1632,3 +1720,13 @@
 - module: apt_key
   keys: ["after.* /root/.gnupg*"]
   reason: ansible-core runs gpg, which creates its home directory.
+- module: "apt_key"
+  keys: ["*.keyfile"]
+  failing: true
+  only: ansible
+  reason: engine's failures do not repeat the arguments.
+- module: "shell"
+  case: 10
+  keys: ["*.failed"]
+  fails: ansible
+  reason: ansible-core rejects output that is not UTF-8; engine keeps the bytes.

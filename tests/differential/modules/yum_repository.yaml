@@ -17,7 +17,8 @@ cases:
   - {name: new, baseurl: "http://x", reposdir: /srv/m/d}
   - {name: new, description: New, baseurl: "http://x", reposdir: /srv/m/none}
   - {name: new, description: New, baseurl: "http://x", failovermethod: nonsense, reposdir: /srv/m/d, _wrong: true}
-  - {name: new, description: New, baseurl: "http://x", gpgcakey: k, repo_gpgcheck: true, async: false, bandwidth: "9", countme: true, deltarpm_metadata_percentage: "5", deltarpm_percentage: "6", enablegroups: false, http_caching: packages, include: "http://i", ip_resolve: "4", reposdir: /srv/m/d}
-  - {name: new, description: New, baseurl: "http://x", keepalive: true, keepcache: "1", metadata_expire: 6h, metadata_expire_filter: never, mirrorlist_expire: "7", module_hotfixes: true, protect: true, proxy: "http://p", proxy_username: u, proxy_password: p, retries: "3", s3_enabled: true, reposdir: /srv/m/d}
-  - {name: new, description: New, baseurl: "http://x", skip_if_unavailable: true, ssl_check_cert_permissions: false, sslcacert: /a, sslclientcert: /b, sslclientkey: /c, throttle: 9k, ui_repoid_vars: a b, attributes: "+A", reposdir: /srv/m/d}
+  - {name: new, description: New, baseurl: "http://x", repo_gpgcheck: true, bandwidth: "9", countme: true, deltarpm_percentage: "6", enablegroups: false, include: "http://i", ip_resolve: "4", reposdir: /srv/m/d}
+  - {name: new, description: New, baseurl: "http://x", metadata_expire: 6h, module_hotfixes: true, proxy: "http://p", proxy_username: u, proxy_password: p, retries: "3", s3_enabled: true, reposdir: /srv/m/d}
+  - {name: new, description: New, baseurl: "http://x", skip_if_unavailable: true, sslcacert: /a, sslclientcert: /b, sslclientkey: /c, throttle: 9k, attributes: "+A", reposdir: /srv/m/d}
   - {name: new, description: New, baseurl: "http://x", reposdir: /srv/m/d, _task: {become: true, become_user: carol}}
+  - {name: new, description: New, baseurl: "http://x", gpgcakey: k, async: false, deltarpm_metadata_percentage: "5", http_caching: packages, keepalive: true, keepcache: "1", metadata_expire_filter: never, mirrorlist_expire: "7", protect: true, ssl_check_cert_permissions: false, ui_repoid_vars: a b, reposdir: /srv/m/d}

@@ -240,10 +240,20 @@ fn run_table(
     changes.retain(|line| {
         !IGNORED_PATHS.iter().any(|ignored| line.contains(ignored)) && !line.contains("/srv/m")
     });
-    Ok(Ok(TableResults {
-        cases: serde_json::from_str(&quote_big_integers(&String::from_utf8(text)?))?,
-        changes,
-    }))
+    let json = escape_lone_surrogates(&quote_big_integers(&String::from_utf8(text)?))?;
+    Ok(Ok(TableResults { cases: serde_json::from_str(&json)?, changes }))
+}
+
+/// Turns the JSON escape of each lone surrogate into text. Python uses them for bytes that are not
+/// UTF-8, and a Rust string cannot hold them.
+fn escape_lone_surrogates(json: &str) -> Result<String, regex::Error> {
+    // The other alternatives skip surrogate pairs and escaped backslashes.
+    let escapes = regex::Regex::new(r"\\ud[89ab]..\\u....|(\\udc..)|\\.")?;
+    let escape = |found: &regex::Captures| match found.get(1) {
+        Some(lone) => format!("\\{}", lone.as_str()),
+        None => found[0].to_owned(),
+    };
+    Ok(escapes.replace_all(json, escape).into_owned())
 }
 
 /// Quotes JSON integers that are too long for a 64-bit number, such as those in keys.
@@ -372,6 +382,15 @@ fn unexplained_differences(
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn lone_surrogates_become_text() {
+        let json = escape_lone_surrogates(r#"["\udcff", "\ud83d\udc80", "\\udcff"]"#).unwrap();
+        assert_eq!(
+            serde_json::from_str::<Value>(&json).unwrap(),
+            json!([r"\udcff", "💀", r"\udcff"])
+        );
+    }
 
     #[test]
     fn values_are_compared_by_path_ignoring_random_parts() {
