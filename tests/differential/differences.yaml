@@ -1204,6 +1204,10 @@
   keys: ["*.warnings*"]
   only: engine
   reason: engine reports why the role was not removed.
+- module: "community.postgresql.postgresql_user"
+  case: 8
+  keys: ["plan"]
+  reason: A plan shows the attempt to drop a role that owns objects, because an earlier task may remove or reassign them.
 - module: "community.postgresql.postgresql_privs"
   case: 4
   keys: ["*.warnings*"]
@@ -1267,7 +1271,7 @@
   reason: Ansible's check mode fails if the extension has not been created yet.
 - module: "community.postgresql.postgresql_ext"
   case: 6
-  keys: ["check.changed", "first.changed", "host"]
+  keys: ["check.changed", "first.changed", "host", "plan"]
   reason: engine moves an extension into the schema that the task names; Ansible leaves it where it is.
 - module: "community.postgresql.postgresql_ext"
   case: 12
@@ -1553,6 +1557,10 @@
 - module: "community.crypto.openssl_privatekey_pipe"
   keys: ["*.fingerprint*", "*.privatekey"]
   reason: Keys are random, and a plan generates none.
+- module: "community.crypto.openssl_privatekey_pipe"
+  keys: ["*.invocation.*"]
+  only: ansible
+  reason: Ansible returns the task's arguments, including the private key.
 - module: "community.crypto.x509_certificate_pipe"
   keys: ["*.certificate", "*.notAfter", "*.notBefore", "*.serial_number"]
   reason: Keys and serial numbers are random, and a plan generates no certificate.
@@ -1730,3 +1738,11 @@
   keys: ["*.failed"]
   fails: ansible
   reason: ansible-core rejects output that is not UTF-8; engine keeps the bytes.
+- module: "community.postgresql.postgresql_membership"
+  keys: ["*.grants*", "*.effective_options*"]
+  only: ansible
+  reason: engine does not report who granted a membership, or its options.
+- module: "community.postgresql.postgresql_membership"
+  case: 3
+  keys: ["second.granted*"]
+  reason: With `exact`, engine lists only the groups that gained members; Ansible adds empty lists.

@@ -12,7 +12,7 @@ without: [var/lib/postgresql, etc/postgresql, run/postgresql, var/log/postgresql
 cases:
   - {}
   - {login_db: shop}
-  - {db: none}
+  - {login_db: none}
   - {login_db: postgres, login_host: 127.0.0.1, login_user: sure, ssl_mode: require, ssl_cert: /root/sure.pem, ssl_key: /root/sure.key}
   - {login_db: postgres, login_host: 127.0.0.1, login_user: sure, ssl_mode: require}
   - {login_db: postgres, login_host: 127.0.0.1, login_user: admin, login_password: pw, session_role: sure}

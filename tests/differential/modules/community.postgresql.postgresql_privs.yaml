@@ -19,7 +19,7 @@ look: |
 without: [var/lib/postgresql, etc/postgresql, run/postgresql, var/log/postgresql, var/log/mysql, run/mysqld, var/lib/mysql]
 cases:
   - {login_db: shop, roles: reader, objs: "t,v", privs: "SELECT,INSERT"}
-  - {db: shop, role: "reader,writer", obj: ALL_IN_SCHEMA, priv: ALL, schema: things, grant_option: true}
+  - {login_db: shop, role: "reader,writer", obj: ALL_IN_SCHEMA, priv: ALL, schema: things, grant_option: true}
   - {login_db: shop, roles: reader, objs: t, privs: SELECT, grant_option: false, _before: "psql -U postgres shop -c 'grant select on t to reader with grant option'"}
   - {login_db: shop, roles: reader, objs: t, privs: "SELECT,UPDATE", state: absent, _before: "psql -U postgres shop -c 'grant select on t to reader'"}
   - {login_db: shop, roles: "reader,nobody", objs: t, privs: SELECT, fail_on_role: false}
