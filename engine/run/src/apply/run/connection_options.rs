@@ -140,8 +140,13 @@ impl<'a> ConnectionOptions<'a> {
             "docker_api" => "docker",
             short_kind => short_kind,
         };
+        if short_kind == "local" {
+            return Ok(Connection { host, kind: ConnectionKind::Local });
+        }
+        if let Some(directory) = self.string_option(&["ansible_remote_tmp"], "")? {
+            self.run.remotes.set_agent_fallback_dir(&host, &directory);
+        }
         match short_kind {
-            "local" => return Ok(Connection { host, kind: ConnectionKind::Local }),
             "ssh" | "smart" | "paramiko" | "paramiko_ssh" | "openssh" => {}
             "socket" => {
                 let path = self
@@ -192,9 +197,6 @@ impl<'a> ConnectionOptions<'a> {
             .unwrap_or_else(|| host.clone());
         validate_host_or_user_name(&address)?;
         let ssh = self.ssh_options(address, settings)?;
-        if let Some(directory) = self.string_option(&["ansible_remote_tmp"], "")? {
-            self.run.remotes.set_agent_fallback_dir(&host, &directory);
-        }
         if let Some(bus) = self.run.remotes.bus()
             && let Some(site) = self.string_option(&["engine_site"], "")?
         {
