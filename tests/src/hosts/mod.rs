@@ -564,12 +564,15 @@ impl Hosts {
         run_program("ip", &["link", "set", &self.machines[index].veth_name(), "down"]).map(|_| ())
     }
 
-    /// Brings a host's network link back up.
+    /// Brings a host's network link back up, and waits until an outbound-only host is on the bus.
     ///
     /// # Errors
     /// If the interface does not exist.
     pub fn plug(&self, index: usize) -> Result<(), Error> {
-        run_program("ip", &["link", "set", &self.machines[index].veth_name(), "up"]).map(|_| ())
+        run_program("ip", &["link", "set", &self.machines[index].veth_name(), "up"])?;
+        // The old connection recovers only at TCP's next retransmission, whose delay has grown.
+        self.reconnect_if_outbound(index);
+        Ok(())
     }
 
     /// Runs a shell command on a host as root.

@@ -31,7 +31,7 @@ fn every_command_finds_the_parts_of_other_logins() {
     engine("root", play, 0, "apply --yes --prune");
     hosts.sh(0, "mv /home/ubuntu/own /home/ubuntu/moved");
     assert!(engine("root", play, 2, "drift").contains("/home/ubuntu/own"));
-    engine("nobody", "vars: {ansible_user: root}", 2, "drift");
+    engine("no-such-user", "vars: {ansible_user: root}", 2, "drift");
     hosts.sh(0, "mv /home/ubuntu/moved /home/ubuntu/own");
     engine("root", play, 0, "destroy --yes");
     hosts.sh(0, "test ! -e /home/ubuntu/own && test ! -e /root/own");

@@ -190,7 +190,8 @@ impl Fixture<'_> {
                     .status(),
             )
         };
-        match FAULTS[fault_point % FAULTS.len()] {
+        let fault = FAULTS[fault_point % FAULTS.len()];
+        match fault {
             "INT twice" => {
                 send("-INT");
                 std::thread::sleep(Duration::from_millis(200));
@@ -203,6 +204,9 @@ impl Fixture<'_> {
             signal => send(&format!("-{signal}")),
         }
         apply.wait().unwrap();
+        if matches!(fault, "agent killed" | "connection lost") {
+            self.hosts.reconnect_if_outbound(self.index);
+        }
         eprintln!(
             "  fault point {fault_point}: after {before} lines, {} followed",
             rest.join().unwrap()

@@ -88,6 +88,8 @@ fn firewall_reads_the_saved_nftables_ruleset() {
     let ruleset = "flush ruleset\ntable inet filter {\nchain input {\ntype filter hook input priority 0; policy drop\n\
         ct state established accept\niif lo accept\ntcp dport 22 accept\ntcp dport 81 accept\n}\n}";
     hosts.sh(0, &format!("echo '{ruleset}' >/etc/nftables.conf; nft -f /etc/nftables.conf"));
+    // The ruleset drops packets for a connection that was open before the kernel tracked any.
+    hosts.reconnect_if_outbound(0);
     let reloaded = || hosts.sh(0, "nft -f /etc/nftables.conf && nft list ruleset");
     site.assert_converges(json!([{"firewall": {"ports": [8080], "permanent": false}}, {"firewall": {"ports": [8080]}}]));
     assert!(reloaded().contains("8080"));
