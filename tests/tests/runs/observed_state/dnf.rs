@@ -57,6 +57,20 @@ fn a_pin_downgrades_and_an_excluded_package_is_not_the_latest() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_later_pin_does_not_change_the_planned_version() {
+    let (hosts, site) = start();
+    // With `best`, dnf refuses to resolve `db` and `db-2` together.
+    hosts.sh(0, "rpm -e db; sed -i /^best=/d /etc/dnf/dnf.conf");
+    let tasks =
+        json!(["db", "app", "ssl-devel", "db-2"].map(|name| json!({"dnf": {"name": name}})));
+    let changes = site.changes(&tasks);
+    assert_eq!(changes.lines().next(), Some(r#""create" "db": null -> "3-1""#), "{changes}");
+    site.assert_converges(tasks);
+    assert_eq!(installed(&hosts, "db"), "db-3");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn names_mean_what_they_mean_to_dnf() {
     let (hosts, site) = start();
     site.assert_converges(json!([

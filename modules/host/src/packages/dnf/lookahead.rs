@@ -20,7 +20,7 @@ const MIN_BATCH_PACKAGES: usize = 3;
 /// The maximum number of required files whose providers are looked up. Each needs a separate query.
 const MAX_FILE_LOOKUPS: usize = 4;
 /// The output format for dnf-repoquery(8).
-const REPOQUERY_FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{requires}\\n=recommends\\n%{recommends}\\n=\\n";
+const REPOQUERY_FORMAT: &str = "--qf==%{name}-%{evr}.%{arch}\\n=provides\\n%{provides}\\n=requires\\n%{requires}\\n=recommends\\n%{recommends}\\n=\\n";
 
 /// dnf's resolution for the packages of several tasks.
 #[derive(Debug, Default)]
@@ -51,7 +51,7 @@ struct IncomingPackage {
 
 impl IncomingPackage {
     /// Pairs each row of a transaction with its provides, requires and recommends, parsed from
-    /// `repoquery` output. Returns `None` if the output lacks one of the packages.
+    /// `repoquery` output. Returns `None` if the output lacks the version in one of the rows.
     fn parse_all(
         rows: Vec<TransactionRow>,
         repoquery_output: &str,
@@ -75,7 +75,8 @@ impl IncomingPackage {
             }
         }
         let incoming = |row: TransactionRow| {
-            let list_of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
+            let full_name = row.full_name();
+            let list_of = |list: &str| lists.get(&(full_name.as_str(), list)).cloned();
             let provides = list_of("provides")?.into_iter().collect();
             Some(IncomingPackage {
                 provides,
@@ -333,9 +334,12 @@ impl Packages<'_> {
         if rows.is_empty() || !rows.iter().all(TransactionRow::is_new_and_native) {
             return Ok(None);
         }
-        let args: Vec<String> = [REPOQUERY_FORMAT.to_owned(), "--".to_owned()]
+        // Only the newest versions are listed, so an older one invalidates the batch. It may be due
+        // to another task, which names that version or installs a package that requires it.
+        let args: Vec<String> = [REPOQUERY_FORMAT, "--latest-limit=1", "--"]
             .into_iter()
-            .chain(rows.iter().map(TransactionRow::full_name))
+            .map(str::to_owned)
+            .chain(rows.iter().map(|row| format!("{}.{}", row.name, row.arch)))
             .collect();
         let Some(incoming) = IncomingPackage::parse_all(
             rows,
@@ -444,7 +448,7 @@ mod tests {
                 .map(|list| list.trim().replace(", ", "\n"))
                 .collect();
             printed += &format!(
-                "={name}\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n",
+                "={name}-1-1.noarch\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n",
                 lists[0], lists[1], lists[2]
             );
             rows.push(TransactionRow {
