@@ -865,6 +865,10 @@
   keys: ["*.podman_systemd*", "*.podman_quadlet*", "*.stdout*", "*.stderr*"]
   only: ansible
   reason: engine returns units and quadlets if the task requests them.
+- module: "containers.podman.*"
+  keys: ["*.podman_quadlet"]
+  only: engine
+  reason: "With `state: quadlet`, engine returns the file's text."
 - module: "containers.podman.podman_container"
   case: 6
   keys: ["second.changed"]
@@ -883,6 +887,10 @@
   keys: ["*.failed", "host", "plan"]
   fails: engine
   reason: ansible-core writes a quadlet without an image, which systemd cannot use.
+- module: "containers.podman.podman_container"
+  case: 48
+  keys: ["host"]
+  reason: Ansible writes a blank line before a section that `quadlet_options` adds.
 - module: "containers.podman.podman_pod"
   case: 3
   keys: ["*.failed", "host"]
@@ -1259,6 +1267,11 @@
   case: 16
   keys: ["check.changed"]
   reason: ansible-core would remove a partition that does not exist.
+- module: "community.general.parted"
+  case: 14
+  keys: ["*.failed", "host"]
+  fails: engine
+  reason: engine refuses to replace a partition table that has partitions; Ansible destroys them.
 - module: "community.mysql.mysql_variables"
   keys: ["check.*"]
   reason: Ansible has no check mode.
@@ -1517,8 +1530,8 @@
 # Keys and certificates.
 - module: "community.crypto.*"
   table: users-crypto
-  keys: ["*.public_data.*", "*.public_key*", "*.fingerprints.*", "*.fingerprint.*", "*_identifier", "*.extensions_by_oid.*", "*.not_*", "*.serial_number", "*_update", "*.csr", "*.signature"]
-  reason: Each tool generates its own keys.
+  keys: ["*.public_data.*", "*.public_key*", "*.fingerprints.*", "*.fingerprint.*", "*_identifier", "*.extensions_by_oid.*", "*.not_*", "*.serial_number", "*_update", "*.csr", "*.signature", "*.revocation_date"]
+  reason: Each tool generates its own keys, at another time.
 - module: "community.crypto.*"
   table: users-crypto
   keys: ["*.backup_file", "*.filename", "host"]
@@ -1610,6 +1623,11 @@
 - module: "community.mysql.mysql_db"
   table: users-databases
   case: 21
+  keys: ["host"]
+  reason: engine creates dumps that only their owner can read.
+- module: "community.mysql.mysql_db"
+  table: users-databases
+  case: 22
   keys: ["host"]
   reason: engine creates dumps that only their owner can read.
 
@@ -1709,6 +1727,28 @@
   case: 12
   keys: ["*.results*"]
   reason: ansible-core also lists groups, whether or not it installed any of their packages.
+- module: "dnf"
+  case: 30
+  keys: ["*.results*"]
+  failing: true
+  reason: Ansible lists a package as installed, although the failed task installed nothing.
+- module: "dnf"
+  case: 41
+  keys: ["second.results*"]
+  reason: Ansible also lists a group that is already absent.
+- module: "dnf"
+  case: 43
+  keys: ["*.results.1", "*.results.2"]
+  reason: engine lists the packages in alphabetical order.
+- module: "dnf"
+  case: 50
+  keys: ["check.results*"]
+  reason: A plan reads only cached package lists, and the disabled repository has none.
+- module: "dnf"
+  case: 57
+  keys: ["*.failed", "host", "metadata"]
+  fails: ansible
+  reason: engine lets dnf create a missing `installroot`; Ansible rejects it.
 - module: ansible.posix.firewalld
   table: kind-firewalld
   case: 5
