@@ -1786,3 +1786,13 @@
   case: 3
   keys: ["second.granted*"]
   reason: With `exact`, engine lists only the groups that gained members; Ansible adds empty lists.
+- module: "community.rabbitmq.rabbitmq_user"
+  case: 2
+  keys: ["*.failed", "host"]
+  fails: ansible
+  reason: Ansible crashes if an entry in `permissions` omits a privilege; engine grants none.
+- module: "community.rabbitmq.rabbitmq_user"
+  case: 4
+  keys: ["*.failed", "host"]
+  fails: ansible
+  reason: Ansible crashes if an entry in `permissions` omits a privilege; engine grants none.
