@@ -5,12 +5,13 @@ trap '' HUP
 while read -r _ hierarchy kind _; do
   case $kind in cgroup | cgroup2) ;; *) continue ;; esac
   mkdir -p "$hierarchy/engine-tests/$name" || continue
-  for group in "$hierarchy/engine-tests" "$hierarchy/engine-tests/$name"; do
-    if [ "$kind" = cgroup ] && [ -e "$hierarchy/cpuset.cpus" ]; then
-      cat "$hierarchy/cpuset.cpus" >"$group/cpuset.cpus"
-      cat "$hierarchy/cpuset.mems" >"$group/cpuset.mems"
-    fi
-  done
+  if [ "$kind" = cgroup ] && [ -e "$hierarchy/cpuset.cpus" ]; then
+    cat "$hierarchy/cpuset.cpus" >"$hierarchy/engine-tests/cpuset.cpus"
+    cat "$hierarchy/cpuset.mems" >"$hierarchy/engine-tests/cpuset.mems"
+    cat "$hierarchy/cpuset.mems" >"$hierarchy/engine-tests/$name/cpuset.mems"
+    # Enforce the caller's `taskset`, which a program such as Mitogen could otherwise override.
+    taskset -pc $$ | sed 's/.* //' >"$hierarchy/engine-tests/$name/cpuset.cpus"
+  fi
   echo $$ >"$hierarchy/engine-tests/$name/cgroup.procs"
 done </proc/mounts
 # Loop devices are one pool for all machines; mounts of images give theirs back.
