@@ -26,7 +26,7 @@ const SESSION_OPENED: u32 = 0x8000_0006;
 pub(crate) const MASTER_SOCKET: &str = "master";
 
 /// The startup output of a host that already has the agent.
-const STARTUP_OUTPUT: &str = "\nENGINE-AGENT begun\nENGINE-AGENT have\n";
+const STARTUP_OUTPUT: &str = "\nENGINE-AGENT begun\nENGINE-AGENT have x86_64\n";
 
 /// Writes a fake `ssh` to `directory`. It links each host's control socket to [`MASTER_SOCKET`] in
 /// the caller's home directory.
@@ -100,4 +100,29 @@ async fn receive_fd(client: &UnixStream) -> io::Result<OwnedFd> {
         files.flatten().next().ok_or_else(|| io::Error::other("no file descriptor was received"))
     };
     client.async_io(Interest::READABLE, receive).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ::tests::Program;
+
+    #[test]
+    fn engine_plans_for_a_simulated_host() {
+        let directory = tempfile::tempdir().unwrap();
+        let home = directory.path();
+        listen(&home.join(MASTER_SOCKET)).unwrap();
+        let ssh = format!("ansible_ssh_executable={}", write_script(home).unwrap().display());
+        let task = "file: {path: /srv/simulated, state: directory}";
+        let playbook = format!("- {{hosts: all, gather_facts: false, tasks: [{task}]}}");
+        fs::write(home.join("site.yaml"), playbook).unwrap();
+
+        let arguments = ["plan", "-i", "node.invalid,", "site.yaml", "-e", &ssh];
+        let run = Program::engine(arguments, home, home).run().expect_exit(0);
+        insta::assert_snapshot!(run.out, @"
+        no changes: node.invalid
+
+        Plan: 1 host, no changes.
+        ");
+    }
 }
