@@ -286,3 +286,46 @@ fn a_file_stays_while_a_declared_file_refers_to_it() {
         apply_then_prune(&format!("{main}\n  - copy: {{dest: @/own, content: x}}"), "true", main);
     assert!(exists(&project, "own") && output.contains("refers to it"), "{output}");
 }
+
+#[test]
+fn a_plan_searches_a_large_directory_for_references_in_batches() {
+    let project = site("\n  - copy: {dest: @/own, content: x}");
+    project.run(0, APPLY);
+    // A plan has only the digests of the files after the first thousand.
+    for number in 0..1500 {
+        project.write(&format!("tree/{number:04}"), number.to_string());
+    }
+    project.write("tree/last", format!("include {};", project.path("out/own").display()));
+    write_playbook(&project, "\n  - copy: {src: tree, dest: @/}");
+    let plan = |project_name: &str, options: &str| {
+        let arguments = format!("plan -i hosts site.yaml --project {project_name}{options}");
+        let output = project.run_with(0, &arguments, &[("ENGINE_LOG", "remote=debug")]);
+        (output.matches("the agent requests content").count(), output)
+    };
+    let (without_orphans, _) = plan("other", "");
+    assert!(without_orphans > 0);
+    assert_eq!(plan("shop", "").0, without_orphans);
+    let (with_prune, output) = plan("shop", " --prune");
+    assert!(output.contains("refers to it"), "{output}");
+    assert!(with_prune < without_orphans + 20, "{with_prune} {without_orphans}");
+}
+
+#[test]
+fn the_new_size_of_a_file_decides_whether_its_references_count() {
+    let main = "\n  - copy: {src: main, dest: @/main}";
+    for (size_before, size_after, is_kept) in [(2 << 20, 0, true), (0, 2 << 20, false)] {
+        let project = site(&format!("{main}\n  - copy: {{dest: @/own, content: x}}"));
+        let write_main = |size: usize| {
+            let own = project.path("out/own");
+            project.write("main", format!("include {};{}", own.display(), " ".repeat(size)));
+        };
+        write_main(size_before);
+        project.run(0, APPLY);
+        write_main(size_after);
+        write_playbook(&project, main);
+        let plan = project.run(0, "plan -i hosts site.yaml --project shop --prune --prune-max 99");
+        assert_eq!(plan.contains("refers to it"), is_kept, "{plan}");
+        project.run(0, PRUNE);
+        assert_eq!(exists(&project, "own"), is_kept);
+    }
+}

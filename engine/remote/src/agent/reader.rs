@@ -176,6 +176,7 @@ impl Reader {
             }
             // Use a separate task, because the agent may need to write more before it reads.
             FromAgent::NeedBlob { hash, max_bytes } => {
+                tracing::debug!(host = self.host, files = 1, "the agent requests content");
                 if let Some(frames) = self.frames.upgrade() {
                     let (contents, mut compression) =
                         (self.contents.clone(), Compression::new(self.link.clone()));
@@ -194,6 +195,11 @@ impl Reader {
                 }
             }
             FromAgent::NeedSmallBlobs(hashes) => {
+                tracing::debug!(
+                    host = self.host,
+                    files = hashes.len(),
+                    "the agent requests content"
+                );
                 if let Some(frames) = self.frames.upgrade() {
                     let (contents, mut compression) =
                         (self.contents.clone(), Compression::new(self.link.clone()));

@@ -347,7 +347,7 @@ impl Ledger {
             .iter()
             .filter_map(|(id, claims)| search.describe_orphan(host, modules, id, claims))
             .collect();
-        super::references::keep_referenced(host, deployment, &mut orphans);
+        super::references::keep_referenced(host, deployment, &report.scope, &mut orphans);
         let unit_files = orphans
             .iter()
             .filter(|orphan| orphan.retention.is_none())

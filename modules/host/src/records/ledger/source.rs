@@ -77,6 +77,8 @@ pub struct RunScope {
     pub is_complete_everywhere: bool,
     /// True for `engine destroy`.
     pub is_destroy: bool,
+    /// True if it removes orphans, or plans to.
+    pub is_pruning: bool,
     /// The users that it logged in as, if there are several.
     pub logins: BTreeSet<String>,
     /// The machines that the host has delegated tasks to.
