@@ -60,14 +60,19 @@ impl<'a> ClaimIndex<'a> {
         let file = &*id.whole();
         let selects_same_line =
             line_pattern(task).is_some_and(|pattern| self.patterns.contains(&(file, pattern)));
-        let owns_our_file =
-            task.claims.iter().any(|claim| claim.id == *id && claim.managed_properties.content)
-                && self.deployment.resources.contains_key(id);
+        // Search the claims last, because a copied directory has one for each file.
+        let owns_our_file = || {
+            self.deployment.resources.contains_key(id)
+                && task
+                    .claims
+                    .iter()
+                    .any(|claim| claim.id == *id && claim.managed_properties.content)
+        };
         let is_crontab = id.named_kind() == Some(Kind::Crontab);
         self.declared_aspects.contains_key(id) && !is_crontab
             || self.owns_content(file)
             || selects_same_line
-            || owns_our_file
+            || owns_our_file()
     }
 
     /// Returns true if this deployment declares an attribute that `change` affects.
@@ -163,9 +168,8 @@ pub(super) fn drift_conflict_warnings(
                 continue;
             }
             let differences = DriftChecker::new(other).check(host, modules, task).differences;
-            let satisfied = shared
-                .into_iter()
-                .filter(|id| !differences.iter().any(|(differing, _)| differing.whole() == *id));
+            let differing: HashSet<_> = differences.iter().map(|(id, _)| id.whole()).collect();
+            let satisfied = shared.into_iter().filter(|id| !differing.contains(id));
             warnings.extend(
                 satisfied
                     .filter_map(|id| deployment.resources.get(&*id))

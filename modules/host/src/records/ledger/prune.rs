@@ -281,12 +281,20 @@ impl<'a> RequiredResources<'a> {
     }
 }
 
+/// A claim of a task that the run did not declare.
+struct FormerClaim<'a> {
+    task: &'a TaskRecord,
+    is_incidental: bool,
+    /// True if the resource is a by-product of another that the task names.
+    is_companion: bool,
+}
+
 /// The search for the orphans of one deployment.
 struct OrphanSearch<'a> {
     ledger: &'a Ledger,
     run: &'a Run,
     deployment: &'a Deployment,
-    declarations: &'a [Declaration],
+    file_users: HashMap<&'a ResourceId, Vec<&'a Declaration>>,
     containers: PartIndexCache,
     declared: RequiredResources<'a>,
     skipped: RequiredResources<'a>,
@@ -307,7 +315,7 @@ impl Ledger {
         declarations: &[Declaration],
     ) -> Vec<Orphan> {
         let deployment = &self.deployments[index];
-        let mut claimants: IndexMap<&ResourceId, Vec<(&TaskRecord, &Claim)>> = IndexMap::new();
+        let mut claimants: IndexMap<&ResourceId, Vec<FormerClaim<'_>>> = IndexMap::new();
         let own_tasks = || {
             deployment
                 .tasks
@@ -318,10 +326,14 @@ impl Ledger {
             .rev()
             .filter(|task| task.status != TaskStatus::Declared && !task.is_delegated())
         {
-            task.claims
-                .iter()
-                .rev()
-                .for_each(|claim| claimants.entry(&claim.id).or_default().push((task, claim)));
+            let has_primary = task.primary_claims().next().is_some();
+            for claim in task.claims.iter().rev() {
+                claimants.entry(&claim.id).or_default().push(FormerClaim {
+                    task,
+                    is_incidental: claim.incidental,
+                    is_companion: claim.incidental && has_primary,
+                });
+            }
         }
         if claimants.is_empty() {
             return Vec::new();
@@ -330,7 +342,7 @@ impl Ledger {
             ledger: self,
             run: &report.run,
             deployment,
-            declarations,
+            file_users: file_users(declarations),
             containers: PartIndexCache::default(),
             declared: RequiredResources::new(
                 deployment,
@@ -388,6 +400,24 @@ impl Ledger {
     }
 }
 
+/// Returns the tasks that read or edit each file without declaring a part of it, in the run's order.
+fn file_users(declarations: &[Declaration]) -> HashMap<&ResourceId, Vec<&Declaration>> {
+    let mut users: HashMap<_, Vec<_>> = HashMap::new();
+    for declaration in declarations.iter().filter(|declaration| declaration.owner.is_some()) {
+        let claims = || declaration.findings.iter().map(|finding| &finding.claim);
+        if claims().any(|claim| claim.id.part.is_some()) {
+            continue;
+        }
+        let edited = claims()
+            .filter(|claim| claim.incidental && !declaration.reads.contains(&claim.id))
+            .map(|claim| &claim.id);
+        for file in declaration.reads.iter().chain(edited) {
+            users.entry(file).or_default().push(declaration);
+        }
+    }
+    users
+}
+
 /// Returns the symlinks that declared paths resolve through, and the targets of declared symlinks.
 fn link_targets(
     host: &mut Host,
@@ -420,28 +450,28 @@ impl OrphanSearch<'_> {
         host: &mut Host,
         modules: ModuleRegistry<'_>,
         id: &ResourceId,
-        claims: &[(&TaskRecord, &Claim)],
+        claims: &[FormerClaim<'_>],
     ) -> Option<Orphan> {
         let deployment = self.deployment;
         let entry = deployment.resources.get(id).filter(|entry| !entry.absent)?;
-        let &(task, claim) = claims.first()?;
+        let &FormerClaim { task, is_incidental, is_companion } = claims.first()?;
+        let tasks = || claims.iter().map(|claim| claim.task);
         if self.declared.requires(host, &mut self.containers, deployment, id)
             || !self.containers.may_exist(host, deployment, id, entry)
         {
             return None;
         }
-        let is_companion = claim.incidental && task.primary_claims().next().is_some();
         let mut is_undecided = false;
         let retention = if self.skipped.requires(host, &mut self.containers, deployment, id) {
             if entry.origin != Origin::Created || is_companion {
                 return None;
             }
             // The answer matters only for what prune would then remove.
-            is_undecided = claims.iter().any(|(task, _)| task.is_undecided)
-                && !claims.iter().any(|(task, _)| {
+            is_undecided = tasks().any(|task| task.is_undecided)
+                && !tasks().any(|task| {
                     matches!(task.status, TaskStatus::Skipped(_)) && !task.is_undecided
                 })
-                && !claim.incidental
+                && !is_incidental
                 && self.retention(host, modules, id, entry, task).is_none();
             Some(Retention::temporary("its task still exists, but this run did not evaluate it"))
         } else {
@@ -450,7 +480,7 @@ impl OrphanSearch<'_> {
         let container =
             id.container().and_then(|container| deployment.resources.get_key_value(&container));
         let handlers: indexmap::IndexSet<&(String, String)> =
-            claims.iter().flat_map(|(task, _)| &task.handlers).collect();
+            tasks().flat_map(|task| &task.handlers).collect();
         let unit = id
             .path()
             .and_then(|path| super::removal::unit_name(&path))
@@ -614,20 +644,9 @@ impl OrphanSearch<'_> {
         id: &ResourceId,
     ) -> Option<String> {
         let file = &*id.whole();
-        let uses_file = |declaration: &&Declaration| {
-            let has_parts =
-                declaration.findings.iter().any(|finding| finding.claim.id.part.is_some());
-            let edits = || {
-                id != file
-                    && declaration
-                        .findings
-                        .iter()
-                        .any(|finding| finding.claim.id == *file && finding.claim.incidental)
-            };
-            declaration.owner.is_some()
-                && !has_parts
-                && (declaration.reads.contains(file) || edits())
-        };
+        let users = self.file_users.get(file)?.iter().copied();
+        // A task that merely edits a file needs its parts, but not the file.
+        let mut users = users.filter(|declaration| id != file || declaration.reads.contains(file));
         let (path, entry) = file.path().zip(self.deployment.resources.get(id))?;
         let restores = |declaration: &&Declaration| {
             let Some(args) = declaration.task.arguments() else { return id == file };
@@ -640,11 +659,7 @@ impl OrphanSearch<'_> {
             host.overlay = overlay;
             is_restored
         };
-        self.declarations
-            .iter()
-            .filter(uses_file)
-            .find(restores)
-            .map(|declaration| declaration.task.name.clone())
+        users.find(restores).map(|declaration| declaration.task.name.clone())
     }
 }
 
