@@ -15,6 +15,7 @@ pub use guard::{AllowanceUse, CallStatus, Guard, GuardedRun};
 use indexmap::IndexMap;
 use loader::Vintage;
 use protocol::model::format1;
+use std::collections::HashSet;
 pub use task_review::ARGUMENTS_FIELD;
 pub use task_review::TaskReview;
 
@@ -220,7 +221,17 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         }));
     }
     let (mut allows_unplanned_tasks, mut unapplied_changes) = (false, Vec::new());
-    for Pair { expected, found, is_partly_known } in pair_results(saved, new, host) {
+    let mut pairs = pair_results(saved, new, host);
+    if pairs.iter().any(Pair::is_unexpected_failure) {
+        // The failure is a deviation, and nothing is known about the tasks that it prevented.
+        let reached: HashSet<_> = new.host_results(host).map(|(task, _)| &task.path).collect();
+        pairs.retain(|pair| {
+            pair.found.is_some()
+                || pair.expected.is_some_and(|(task, _)| reached.contains(&task.path))
+        });
+    }
+    for pair in pairs {
+        let Pair { expected, found, is_partly_known } = pair;
         let rules = Rules { is_partly_known, ..rules };
         allows_unplanned_tasks |= expected.is_some_and(|(task, row)| is_unknown_include(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
@@ -254,7 +265,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
             let changes = expected.iter().flat_map(|row| &row.changes);
             unapplied_changes.extend(changes.map(|change| rules.vintage.load_change(change)));
         }
-        if found.failed && !expected.is_some_and(|row| row.failed) {
+        if pair.is_unexpected_failure() {
             let reason = found.reason.clone().unwrap_or_default();
             deviations.push(deviation(
                 host,
@@ -293,6 +304,13 @@ struct Pair<'p> {
     found: Option<SavedRow<'p>>,
     /// True if the saved plan knew only part of the result.
     is_partly_known: bool,
+}
+
+impl Pair<'_> {
+    fn is_unexpected_failure(&self) -> bool {
+        let has_failed = |row: Option<SavedRow<'_>>| row.is_some_and(|(_, row)| row.failed);
+        has_failed(self.found) && !has_failed(self.expected)
+    }
 }
 
 /// Pairs up the results of two plans: first all saved results, then those that only the new plan

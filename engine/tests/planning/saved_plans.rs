@@ -202,6 +202,30 @@ fn host_that_differs_from_the_plan_is_left_unchanged() {
 }
 
 #[test]
+fn tasks_after_an_unexpected_failure_are_not_called_unnecessary() {
+    let site = Site::new();
+    site.write(
+        "site.yaml",
+        r#"
+- hosts: a
+  gather_facts: false
+  tasks:
+    - file: {path: "{{ playbook_dir }}/out/before", state: directory, mode: "0755"}
+    - slurp: {src: "{{ playbook_dir }}/out/needed"}
+    - file: {path: "{{ playbook_dir }}/out/after", state: directory, mode: "0755"}
+"#,
+    );
+    site.write("out/needed", "");
+    site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
+    std::fs::remove_file(site.path().join("out/needed")).unwrap();
+    std::fs::create_dir(site.path().join("out/before")).unwrap();
+    let output = site.engine(&["apply", "plan.json"]);
+    assert!(output.starts_with("exit 5") && output.contains("expected no failure"), "{output}");
+    assert!(output.contains("out/before: expected to create"), "{output}");
+    assert!(!output.contains("out/after") && !site.path().join("out/after").exists(), "{output}");
+}
+
+#[test]
 fn known_loop_items_are_enforced() {
     let site = Site::new();
     site.write(
