@@ -51,7 +51,8 @@ impl BuildSnapshot {
         let config = Config::read();
         let cache_directory = self.fact_cache.clone().or_else(|| Some(config.fact_cache()?.folder));
         if cache_directory.is_none() && self.inventory_list.is_empty() {
-            let error = Diagnostic::input("no `jsonfile` fact cache is configured");
+            let error = Diagnostic::input("no `jsonfile` fact cache is configured")
+                .note("`ansible.cfg` must set both `fact_caching` and `fact_caching_connection`");
             return Err(vec![
                 error.hint("pass `--fact-cache DIR` or `--inventory-list SOURCE=FILE`"),
             ]);

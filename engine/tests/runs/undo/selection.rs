@@ -144,3 +144,13 @@ fn an_apply_that_reaches_no_host_leaves_nothing_to_undo() {
     project.run(0, UNDO);
     assert_eq!(conf_contents(&project), ["by hand", "by hand"]);
 }
+
+#[test]
+fn an_undo_without_the_inventory_asks_for_it() {
+    let project = project();
+    let hint = "pass the inventory of the apply";
+    assert!(!project.run(1, UNDO).contains(hint));
+    apply_conf(&project, "good", &[]);
+    let output = project.run(1, "undo --yes");
+    assert!(output.contains(hint), "{output}");
+}

@@ -260,9 +260,14 @@ pub(super) fn select_runs(
         UndoTarget::LastApply if !unread_hosts.is_empty() => Err(unread_errors()),
         UndoTarget::LastApply => {
             let Some(last) = last_apply(&runs) else {
-                let error = Diagnostic::input(format!(
+                let mut error = Diagnostic::input(format!(
                     "no apply of the project `{project}` has changed these hosts"
                 ));
+                if inventory_histories.is_empty() {
+                    error = error.hint(
+                        "no host of an inventory is selected; pass the inventory of the apply with `-i`",
+                    );
+                }
                 return Err(vec![error.hint(
                     "`engine history` lists the projects; to select one, pass its playbook or `--project NAME`",
                 )]);
