@@ -228,6 +228,23 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     cluster.engine(&["apply", "limited.json"]).expect_exit(0);
     cluster.plan(0);
 
+    // Two of four validators make no blocks, so no node restarts while another is down.
+    let apply_limits = |code, more: &[&str]| {
+        let args = ["apply", "--yes", "-i", "inventory/loom.yaml", "-e", "loom_open_files=4096"];
+        cluster.engine(&[&args, more].concat()).expect_exit(code)
+    };
+    let first_process = || cluster.hosts.sh(0, "systemctl show -P MainPID loom");
+    let process = first_process();
+    cluster.hosts.sh(3, "systemctl stop loom");
+    poll_until(|| (cluster.status(0, 1)["peers"].as_array()?.len() == 2).then_some(())).unwrap();
+    let refused = apply_limits(3, &[]);
+    assert!(refused.err.contains("would halt the chain"), "{}", refused.err);
+    assert_eq!(first_process(), process);
+    apply_limits(0, &["--limit", "loom-3"]);
+    apply_limits(0, &[]);
+    assert_ne!(first_process(), process);
+    cluster.apply_as_reviewed();
+
     // A killed service restarts automatically. Manual changes are reported and repaired.
     cluster.hosts.sh(2, "systemctl kill -s KILL loom");
     cluster.expect_connected(4);

@@ -5,8 +5,8 @@
   changed_when: false
   failed_when: false
 
-- name: Run the node under systemd
-  systemd_unit:
+- name: Check whether a node that the chain depends on needs a restart
+  systemd_unit: &unit
     name: loom
     unit:
       Description: Loom node
@@ -26,6 +26,20 @@
       - "{{ loom_home }}/genesis.json"
       - "{{ loom_home }}/chaindata/config/genesis.json"
       - "{{ loom_home }}/chaindata/config/config.toml"
+  check_mode: true
+  register: loom_risky_restart
+  when: not loom_local | bool and not loom_network_changed and loom_is_last_needed
+
+- name: Check that the chain survives the restart
+  assert:
+    that: loom_risky_restart is not changed
+    fail_msg: >-
+      {{ inventory_hostname }} needs a restart, which would halt the chain because another node is down or disconnected. Repair that
+      node first, with `--limit`. To accept the halt, stop the service on {{ inventory_hostname }} and apply again
+    quiet: true
+
+- name: Run the node under systemd
+  systemd_unit: *unit
   when: not loom_local | bool
 
 - name: Run the node as a process
@@ -46,4 +60,4 @@
   until: loom_after.json.result.peers | default([]) | length >= loom_before.json.result.peers | default([]) | length
   retries: "{{ loom_timeout }}"
   delay: 1
-  when: not (loom_chain_genesis is changed or loom_contracts_genesis is changed or loom_peer_port is changed)
+  when: not loom_network_changed

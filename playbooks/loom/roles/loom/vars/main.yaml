@@ -16,6 +16,10 @@ loom_owner: "{{ omit if loom_local | bool else loom_user }}"
 loom_others: "{{ loom_nodes | reject('equalto', inventory_hostname) | list }}"
 loom_peers: "{{ loom_others | map('extract', hostvars, 'loom_peer') | join(',') }}"
 loom_run: "run{{ ' ' ~ (loom_peers_option ~ ' ' ~ loom_peers) | trim if loom_others else '' }}"
+loom_network_changed: "{{ loom_chain_genesis is changed or loom_contracts_genesis is changed or loom_peer_port is changed }}"
+# True if a node is missing, and the chain has more than two thirds of its validators only with this one.
+loom_is_last_needed: >-
+  {{ loom_before.json.result.peers | default([]) | length == loom_nodes | length * 2 // 3 and loom_nodes | length > 3 }}
 loom_new_nodes: >-
   {{ ansible_play_hosts | map('extract', hostvars) | rejectattr('loom_genesis_file.stat.exists') | map(attribute='inventory_hostname') | list }}
 # The validators that the nodes have now, according to their own genesis files.
