@@ -139,6 +139,10 @@ pub fn host_mismatch_reason(
     };
     let has_reportable_rows =
         |plan: &Plan| plan.host_results(host).any(|(_, row)| row.is_reportable());
+    let has_failure = |plan: &Plan| {
+        let last_hosts = plan.plays.last().into_iter().flat_map(|play| &play.hosts);
+        last_hosts.flat_map(|host| plan.host_results(host)).any(|(_, row)| row.failed)
+    };
     let unreachable_row = |plan: &Plan| {
         plan.host_results(host)
             .map(|(_, row)| row)
@@ -151,6 +155,10 @@ pub fn host_mismatch_reason(
             .unwrap_or_default()
     };
     match (includes_host(saved), includes_host(new), unreachable_row(saved), unreachable_row(new)) {
+        // A failed wave ends the new plan before it lists the later waves and plays.
+        (true, false, ..) if has_reportable_rows(saved) && is_listed && has_failure(new) => {
+            Some("is not reached, because a task now fails on another host".to_owned())
+        }
         (true, false, ..) if has_reportable_rows(saved) => Some(
             if is_listed { "is no longer in any play" } else { "is no longer in the inventory" }
                 .to_owned(),
