@@ -159,6 +159,20 @@ pub struct HostVariables {
 }
 
 impl HostVariables {
+    fn copy(&self) -> HostVariables {
+        HostVariables {
+            name: self.name.clone(),
+            facts: read(&self.facts).clone().into(),
+            plain: read(&self.plain).clone().into(),
+            set: read(&self.set).clone().into(),
+            included: read(&self.included).clone().into(),
+            // Only an apply makes copies, and it has no uncertain variables.
+            open: RwLock::default(),
+            no_log_variables: read(&self.no_log_variables).clone().into(),
+            layers: RwLock::default(),
+        }
+    }
+
     /// Stores facts under their short names, and records which have none.
     fn store_facts(&self, facts: &Map) {
         let (mut stored, mut unprefixed) = (write(&self.facts), write(&self.plain));

@@ -10,6 +10,7 @@ mod profile;
 mod projects;
 mod report;
 mod resume;
+mod resumed_checks;
 mod role_calls;
 mod run_task;
 mod ssh;

@@ -3,6 +3,7 @@
 mod holds;
 mod selection;
 mod storage;
+mod waves;
 
 use crate::support::project::Project;
 use std::os::unix::fs::PermissionsExt;

@@ -186,8 +186,15 @@ fn run_or_resume(
     let interrupted_state = finished.as_ref().and_then(|finished| finished.response.earlier);
     let is_outdated = request.are_probes_outdated && records.journal.is_unconfirmed(&step)
         || step.resumes && !request.is_result_unused && records.journal.is_redacted(&step);
+    let is_reusable = !is_outdated
+        && finished.as_ref().is_some_and(|done| is_still_valid(find, host, &request, done));
     match finished {
-        Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
+        // The controller only asks whether the module would run, and sends the call afterwards.
+        _ if step.asks && !live && matches!(request.operation, Operation::RunModule) => {
+            let earlier = interrupted_state.filter(|_| is_reusable);
+            return Response { id, earlier, ..Response::default() };
+        }
+        Some(finished) if is_reusable => {
             records
                 .journal
                 .declaration(&step)

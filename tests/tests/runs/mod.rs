@@ -14,6 +14,7 @@ mod pipeline;
 mod plans;
 mod python_modules;
 mod resume;
+mod rolling;
 mod rules;
 mod snapshots;
 mod speculation;

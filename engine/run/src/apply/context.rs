@@ -43,6 +43,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) handler_index: Option<usize>,
     /// True if this is a handler and it is unknown at plan time whether it is notified.
     pub(crate) may_not_be_notified: bool,
+    /// True if a resumed run is repeating this health check before a later task.
+    pub(crate) is_repeated_check: bool,
     /// The enclosing included file or role, if it is unknown at plan time whether the include
     /// happens.
     pub(crate) uncertain_include: Option<Arc<UncertainInclude>>,
@@ -133,6 +135,7 @@ impl<'a> TaskContext<'a> {
             scope,
             handler_index: None,
             may_not_be_notified: false,
+            is_repeated_check: false,
             uncertain_include: None,
             slot,
             snapshot,

@@ -12,6 +12,7 @@ pub(crate) mod journal;
 pub(crate) mod placeholder;
 pub(crate) mod python_choice;
 pub(crate) mod request;
+pub(crate) mod resumed_checks;
 pub(crate) mod revert_after;
 pub(crate) mod rules;
 pub(crate) mod subject;

@@ -453,6 +453,9 @@ fn compile(
             &expansion.handlers,
             0,
         )?)),
+        started: run.records.started.microseconds()
+            + run.records.started.elapsed().as_micros() as u64,
+        is_throttled: AtomicBool::new(false),
         failed_earlier,
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),

@@ -21,6 +21,7 @@ pub(crate) mod pruning;
 pub(crate) mod python_libraries;
 pub(crate) mod records;
 pub(crate) mod redaction;
+pub(crate) mod replayed_checks;
 pub(crate) mod review;
 pub(crate) mod rules;
 pub(crate) mod selection;
@@ -52,6 +53,7 @@ use python_libraries::PythonLibraries;
 use records::RunRecords;
 use records::commit::CommitLookup;
 use remote::Remotes;
+use replayed_checks::ReplayedChecks;
 use rules::RunRules;
 use selection::SelectionState;
 use std::collections::VecDeque;
@@ -90,6 +92,7 @@ pub struct Run {
     pub(crate) package_tasks: PackageTasks,
     /// The run's ID, and its records on hosts and on the message bus.
     pub(crate) records: RunRecords,
+    pub(crate) replayed_checks: ReplayedChecks,
     /// The git commit of the playbooks.
     pub commit: CommitLookup,
     /// The state of `--prune`.
@@ -202,6 +205,7 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         queues: HostQueues::default(),
         package_tasks: PackageTasks::default(),
         records: RunRecords::start(),
+        replayed_checks: ReplayedChecks::default(),
         rules: RunRules::default(),
         originals: originals::OriginalsState::default(),
         access_changes: AccessChanges::default(),

@@ -7,6 +7,7 @@ mod expected_results;
 mod failed_task;
 pub(crate) mod failure;
 pub(crate) mod handlers;
+mod health_checks;
 pub(crate) mod include;
 mod irreversible;
 pub(crate) mod loops;
@@ -175,8 +176,12 @@ async fn run_and_commit(
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
         && ctx.may_notify();
-    let continues =
-        apply_outcome(&ctx, step, outcome, run.progress.record_task_duration(host, started));
+    let elapsed = run.progress.record_task_duration(host, started);
+    health_checks::record_task(&ctx, step, &outcome);
+    if run.mode.is_apply() && health_checks::has_waited(&ctx, step, &outcome) {
+        run.records.waits.record(batch, host, elapsed);
+    }
+    let continues = apply_outcome(&ctx, step, outcome, elapsed);
     run.finish_journal_steps(host, continues, status == Status::Failed).await;
     run.progress.end_task(host);
     if may_withdraw_notifications {
@@ -236,8 +241,7 @@ fn apply_outcome(
     outcome.ignored &= !run.has_deviated(ctx.host);
     // All hosts get the result of a `run_once` task, including those that left the play and may be
     // in the next one.
-    let runs_once =
-        ctx.batch.is_linear() && ctx.bool_keyword_or("run_once", false).unwrap_or(false);
+    let runs_once = ctx.runs_once();
     let other_hosts = ctx
         .batch
         .instance
@@ -350,6 +354,11 @@ fn store_facts(run: &Run, host: &str, outcome: &TaskOutcome) {
 }
 
 impl TaskContext<'_> {
+    /// Returns true if the task runs on one host for the whole batch.
+    fn runs_once(&self) -> bool {
+        self.batch.is_linear() && self.bool_keyword_or("run_once", false).unwrap_or(false)
+    }
+
     /// Runs the task for one loop item, or once if there is no loop: evaluates the condition,
     /// retries, and determines the outcome.
     async fn run_single(&self, scope: &HostScope) -> TaskOutcome {

@@ -101,6 +101,19 @@ impl HostScope {
         self.clone().with(|levels| (levels.host, levels.context) = (host, None))
     }
 
+    /// Returns this scope with its own copy of the host's variables, which no later task changes.
+    pub(crate) fn detached(&self) -> HostScope {
+        let host = self.host.as_ref().map(|host| Arc::new(host.copy()));
+        self.clone().with(|levels| levels.host = host)
+    }
+
+    /// Sets variables in a [detached](Self::detached) scope, as `set_fact` does.
+    pub(crate) fn assign(&self, values: &[(String, Value)]) {
+        let Some(host) = &self.host else { return };
+        let values = values.iter().map(|(name, value)| (Value::str(name), value.clone()));
+        language::locks::write(&host.set).extend(values);
+    }
+
     /// Adds local variables.
     #[must_use]
     pub fn with_locals(&self, locals: Map) -> HostScope {

@@ -4,6 +4,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
 use crate::apply::module::mark_changes_unknown;
 use crate::apply::module::request::working_directory;
+use crate::apply::module::resumed_checks;
 use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
@@ -59,6 +60,7 @@ pub(crate) async fn raw(
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }
+    resumed_checks::before_change(ctx).await?;
     let target = resolve_target(ctx, scope)?;
     let line =
         match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {

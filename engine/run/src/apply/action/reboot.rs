@@ -3,6 +3,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::module::check_mode::applies_all_changes;
 use crate::apply::module::journal;
+use crate::apply::module::resumed_checks;
 use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::Target;
@@ -107,6 +108,9 @@ pub(crate) async fn reboot(
     let (target, step) =
         (resolve_target(ctx, scope)?, journal::build_step(ctx, scope, "reboot", args)?);
     if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
+        ctx.run
+            .replayed_checks
+            .with_host(ctx.host, |host| host.current_task.causes_downtime = true);
         let returns =
             Map::from_iter([("rebooted".into(), true.into()), ("elapsed".into(), 0.into())]);
         return Ok(ActionResult {
@@ -143,6 +147,7 @@ pub(crate) async fn reboot(
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }
+    resumed_checks::before_change(ctx).await?;
     let started = Instant::now();
     let permit = ctx.run.limits.forks.acquire().await;
     let boot_id_output = ctx

@@ -48,6 +48,10 @@ impl TaskContext<'_> {
 
     /// Returns the reviewer of the task's changes, or `None` if they need no approval.
     pub(crate) fn reviewer(&self, scope: &HostScope) -> Option<Reviewer<'_>> {
+        // The interrupted run has made the same calls, which `journal::build_step` verifies.
+        if self.is_repeated_check {
+            return None;
+        }
         let mut reviewer = self.run.reviewer(&self.task_info, self.host)?;
         if let Some(attempt) = Attempt::current() {
             if attempt.is_unrestricted {

@@ -384,7 +384,7 @@ impl HostPruner<'_> {
         request.module.clone_from(&name.module);
         request.notified_handlers = self.notifications.handlers_to_record(run, self.host, orphans);
         request.access_backup_id = run.lockout_rollback_id(connection);
-        run.keep_undo_data(self.host, &mut request);
+        run.keep_undo_data(self.host, Default::default(), &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {
             return run_request(&run.remotes, connection, user.as_ref(), request).await;

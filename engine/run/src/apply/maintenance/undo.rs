@@ -1,8 +1,10 @@
 //! `engine undo`: reverts runs from the undo data on the hosts. No task or handler runs.
 
 pub(super) mod access;
+mod health;
 mod histories;
 mod timeline;
+mod waves;
 
 use super::{recorded_task_info, report_result};
 use crate::apply::outcome::action_result::result_from_response;
@@ -16,11 +18,11 @@ use futures::future::{BoxFuture, join_all};
 use histories::HostHistory;
 use host::ledger::Query;
 use host::ledger::undo::{StepAnswer, StepRequest, UndoStep};
-use host::unstable::{Assessment, Holds, StepContext};
+use host::unstable::{Assessment, Holds, Rollout, StepContext};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::{lock, read};
-use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
+use plan::event::{Changed, Status, TaskInfo, TaskResult};
 use protocol::change::Action;
 use protocol::ledger::TaskOwner;
 use protocol::messages::PendingHandler;
@@ -42,6 +44,7 @@ struct HostUndo<'a> {
     undo: &'a UndoScope,
     history: &'a HostHistory,
     run_ids: &'a [String],
+    rollout: Rollout,
     protection: Protection,
     context: StepContext,
     /// The users who have changes to revert, with root last.
@@ -51,6 +54,7 @@ struct HostUndo<'a> {
     /// The users to remove, each with the login that has created it.
     new_users: Vec<(&'a Login, String)>,
     has_changed: bool,
+    has_changed_service: bool,
     /// Why the host cannot continue. A failed step does not stop the others.
     exit_reason: Option<HostExit>,
     has_failed: bool,
@@ -90,8 +94,7 @@ impl Run {
         }
     }
 
-    /// Reads the hosts' undo data, selects the runs to revert, and reverts them on all hosts
-    /// concurrently.
+    /// Reads the hosts' undo data, selects the runs to revert, and reverts them.
     async fn run_undo(&self, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
         let Some(undo) = self.options.undo_scope.as_deref() else { return Ok(()) };
         for playbook in playbooks {
@@ -146,8 +149,12 @@ impl Run {
             lock(&undo.notes).extend(timeline::explain_earlier_attempts(&histories, &runs));
         }
         let host_runs = timeline::runs_by_host(&histories, &runs, undo.keeps_successes);
-        histories.retain(|history| history.is_affected_by(&host_runs[&history.host]));
-        let affected: Vec<String> = histories.iter().map(|history| history.host.clone()).collect();
+        let is_affected = |history: &HostHistory| history.is_affected_by(&host_runs[&history.host]);
+        let affected: Vec<String> = histories
+            .iter()
+            .filter(|history| is_affected(history))
+            .map(|history| history.host.clone())
+            .collect();
         self.require_plan_for(&affected)?;
         if let Some(plan) = self
             .options
@@ -157,20 +164,8 @@ impl Run {
         {
             self.mark_plan_applied(plan, &affected.iter().cloned().collect()).await?;
         }
-        let unread_hosts = read_errors.iter().map(|(host, _)| (*host).to_owned());
-        self.observer.observe(&Event::PlayStarted {
-            play: "undo".into(),
-            hosts: affected.into_iter().chain(unread_hosts).collect(),
-            free: false,
-            checks: !self.mode.is_apply(),
-            wave: None,
-        });
-        for (host, error) in &read_errors {
-            self.report_unread_ledger(host, error);
-            undo.not_undone.add(host, "everything: its undo data could not be read".to_owned());
-        }
         let mut host_undos = Vec::new();
-        for history in &histories {
+        for history in histories.iter().filter(|history| is_affected(history)) {
             self.progress.enter_play(&history.host);
             let runs = &host_runs[&history.host];
             host_undos.push(HostUndo {
@@ -178,6 +173,7 @@ impl Run {
                 undo,
                 history,
                 run_ids: runs,
+                rollout: history.rollout(runs),
                 protection: self.protection(&history.host, None)?,
                 context: StepContext::new(
                     history.keys(self, runs),
@@ -188,16 +184,16 @@ impl Run {
                 not_undone: IndexMap::new(),
                 new_users: Vec::new(),
                 has_changed: false,
+                has_changed_service: false,
                 exit_reason: None,
                 has_failed: false,
             });
         }
-        let mut steps = Vec::new();
-        for host in &mut host_undos {
-            steps.push(host.run_steps());
-        }
-        join_all(steps).await;
-        host_undos.into_iter().for_each(HostUndo::finish);
+        let is_peer = |history: &&HostHistory| {
+            !is_affected(history) && Some(history.host.as_str()) != implicit_host
+        };
+        let peers = histories.iter().filter(is_peer).collect();
+        waves::revert(self, undo, host_undos, peers, &read_errors).await;
         Ok(())
     }
 }
@@ -411,6 +407,10 @@ impl<'a> HostUndo<'a> {
             self.undo.access_warnings.add(&history.host, text);
         }
         for change in &result.changes {
+            self.has_changed_service |= matches!(
+                ResourceKind::of(&change.kind),
+                ResourceKind::Unit | ResourceKind::Service
+            );
             if change.action == Action::Create
                 && ResourceKind::of(&change.kind) == ResourceKind::User
                 && history.missing_users.contains(&change.name)
@@ -434,7 +434,8 @@ impl<'a> HostUndo<'a> {
         let mut request = run.ledger_request(&self.query(step), Permission::Any);
         request.module = "undo".into();
         request.access_backup_id = run.lockout_rollback_id(connection);
-        run.keep_undo_data(host, &mut request);
+        // An undo of this undo needs the same waves.
+        run.keep_undo_data(host, self.rollout.waves.clone(), &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(reviewer) = run.reviewer(task, host) else {
             return run_request(&run.remotes, connection, user.as_ref(), request).await;

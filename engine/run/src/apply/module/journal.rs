@@ -6,7 +6,7 @@ use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use hmac::{Hmac, Mac};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
-use language::diagnostic::Result;
+use language::diagnostic::{Diagnostic, Result};
 use protocol::ledger::TaskMetadata;
 use protocol::messages::{JournalStep, Response};
 use protocol::value::{Map, Value};
@@ -60,6 +60,12 @@ pub(crate) fn build_step(
         |user_key| hmac_sha256(user_key, &digest_input),
     );
     let hex_digest: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    if ctx.is_repeated_check {
+        if steps.with_host(ctx.host, |journal| journal.occurrences.contains_key(&hex_digest)) {
+            return Ok(None);
+        }
+        return Err(Box::new(Diagnostic::input("its arguments have changed since it passed")));
+    }
     let (count, is_past_resume) = steps.with_host(ctx.host, |journal| {
         let count = journal.occurrences.entry(hex_digest.clone()).or_default();
         *count += 1;

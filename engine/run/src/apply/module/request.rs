@@ -3,7 +3,9 @@
 use super::check_mode::may_change_host;
 use super::environment::render_environment;
 use super::target::changed_delegate;
-use super::{ContentDisplay, controller_files, external, http, journal, revert_after, rules};
+use super::{
+    ContentDisplay, controller_files, external, http, journal, resumed_checks, revert_after, rules,
+};
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::context::{TaskContext, calls};
@@ -27,6 +29,7 @@ use protocol::value::{Map, Value};
 use protocol::wire::{Completion, Encoded, Mode, Permission, Request, Secrets};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use transport::ConnectionKind;
 
 /// Returns the playbook directory as the working directory if the task runs on the controller.
@@ -199,7 +202,7 @@ pub(crate) async fn send_with_journal_step(
         environment,
         directory: working_directory(ctx, target),
         timeout_seconds: timeout,
-        notified_handlers: if live {
+        notified_handlers: if live && !ctx.is_repeated_check {
             ctx.handlers_to_record(scope, step.step().is_some())
         } else {
             Vec::new()
@@ -233,13 +236,20 @@ pub(crate) async fn send_with_journal_step(
     request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
     if live && recording_host.is_some() && may_write_on_host {
-        ctx.run.keep_undo_data(machine, &mut request);
+        let wave = ctx.batch.wave(throttle_limit(ctx, scope)?);
+        ctx.run.keep_undo_data(machine, wave.into_iter().collect(), &mut request);
     }
     let throttle = throttle_semaphore(ctx, scope)?;
+    if throttle.is_some() {
+        ctx.batch.is_throttled.store(true, Ordering::Relaxed);
+    }
     let _throttle_permit = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
+    if live && ctx.run.is_resumed_apply() && !ctx.is_repeated_check {
+        Box::pin(resumed_checks::before_request(ctx, target, &request)).await?;
+    }
     let _package_prediction = (!ctx.run.mode.is_apply()
         && !live
         && !ctx.run.options.disables_optimizations
@@ -455,7 +465,9 @@ async fn send_in_order(
     request.are_probes_outdated = is_live && request.step.as_ref().is_some_and(|step| step.resumes);
     // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
     // query results.
-    request.queue_position = (target.delegate.is_none() && !ctx.run.options.disables_optimizations)
+    request.queue_position = (target.delegate.is_none()
+        && !ctx.run.options.disables_optimizations
+        && !ctx.is_repeated_check)
         .then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
     let sent_request = remote::unstable::send_request(
@@ -521,6 +533,12 @@ pub(crate) fn throttle_semaphore(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
 ) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
+    let max_hosts = throttle_limit(ctx, scope)?;
+    Ok(max_hosts.map(|max_hosts| ctx.run.limits.throttle(ctx.task_info.id, max_hosts)))
+}
+
+/// Evaluates `throttle`. Returns `None` if there is no limit.
+fn throttle_limit(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<usize>> {
     let Some(node) = ctx.inherited.innermost_keyword("throttle") else { return Ok(None) };
     let value = ctx.unset_if_unknown(ctx.render_keyword(node, "throttle", scope).map(Some));
     let value = value.map_err(|e| {
@@ -533,8 +551,5 @@ pub(crate) fn throttle_semaphore(
         let message = format!("Failed to convert the throttle value to an integer: invalid literal for int() with base 10: '{value}'");
         Box::new(Diagnostic::input(format!("`throttle` {reason}")).at(node.place()).with_ansible_message(message))
     })? as usize;
-    if max_hosts == 0 {
-        return Ok(None);
-    }
-    Ok(Some(ctx.run.limits.throttle(ctx.task_info.id, max_hosts)))
+    Ok((max_hosts > 0).then_some(max_hosts))
 }

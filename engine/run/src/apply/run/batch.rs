@@ -18,6 +18,7 @@ use crate::graph::{Context, Section, Step};
 use crate::vars::PlayInstance;
 use forced_handlers::ForcedHandlers;
 use handler_table::HandlerTable;
+use host::unstable::Wave;
 use includes::IncludeRequests;
 use language::locks::{lock, write};
 use plan::event::Notice;
@@ -29,6 +30,10 @@ use std::sync::{Arc, Mutex};
 /// A batch of hosts that run a play together.
 pub(crate) struct Batch {
     pub(crate) instance: Arc<PlayInstance>,
+    /// The batch's start in microseconds since 1970, which identifies it in undo data.
+    pub(crate) started: u64,
+    /// True once a task with `throttle` has been sent.
+    pub(crate) is_throttled: AtomicBool,
     /// Hosts that `serial` assigned to this batch but that are excluded because they failed in an
     /// earlier play.
     pub(crate) failed_earlier: Vec<String>,
@@ -61,6 +66,17 @@ pub(crate) struct Batch {
 impl Batch {
     pub(crate) fn size(&self) -> usize {
         self.instance.batch.len() + self.failed_earlier.len()
+    }
+
+    /// Returns true if the play has `serial`, even if `--limit` leaves only one batch.
+    pub(crate) fn has_serial(&self) -> bool {
+        self.instance.play.serial.is_some()
+    }
+
+    /// Returns the wave of a task with this `throttle`; `None` if all hosts may run it at once.
+    pub(crate) fn wave(&self, throttle: Option<usize>) -> Option<Wave> {
+        (self.has_serial() || throttle.is_some())
+            .then_some(Wave { started: self.started, throttle })
     }
 
     pub(crate) fn hosts(&self) -> Hosts {

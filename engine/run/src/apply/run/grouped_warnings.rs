@@ -48,7 +48,7 @@ impl GroupedWarnings {
 
 /// Joins host names with commas, shortening a long list to the first `MAX_LISTED_HOSTS` and "and N
 /// more".
-fn format_host_list(hosts: &[String]) -> String {
+pub(crate) fn format_host_list(hosts: &[String]) -> String {
     match hosts.len().checked_sub(MAX_LISTED_HOSTS) {
         None | Some(0 | 1) => hosts.join(", "),
         Some(omitted) => format!("{} and {omitted} more", hosts[..MAX_LISTED_HOSTS].join(", ")),

@@ -14,6 +14,7 @@ pub(crate) mod source;
 pub(crate) mod takeover;
 mod takeover_inputs;
 pub(crate) mod undo;
+mod waits;
 
 use former_names::FormerNames;
 use journal::Journal;
@@ -31,6 +32,7 @@ pub(crate) struct RunRecords {
     /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
     keys: keys::KeyCache,
+    pub(crate) waits: waits::WaveWaits,
     /// The hosts on which a change has left no undo data.
     unrecorded_hosts: std::sync::Mutex<std::collections::HashSet<String>>,
     /// Announces on the message bus that the run is still active.
@@ -54,6 +56,7 @@ impl RunRecords {
             started: RunStart::now(),
             journal: Journal::default(),
             keys: keys::KeyCache::default(),
+            waits: waits::WaveWaits::default(),
             unrecorded_hosts: Default::default(),
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),

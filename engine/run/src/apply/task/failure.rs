@@ -32,7 +32,9 @@ pub(crate) fn apply_failure(
     let affects_only_this_host = (outcome.status == Status::Unreachable
         || outcome.cannot_be_ignored)
         && ctx.bool_keyword("ignore_errors").unwrap_or(false);
-    let fails_others = fails_all_hosts && !has_deviated && !affects_only_this_host;
+    let has_failed_check = run.replayed_checks.has_failed(ctx.host);
+    let fails_others =
+        fails_all_hosts && (!has_deviated || has_failed_check) && !affects_only_this_host;
     if fails_others {
         let other_hosts = ctx
             .batch
@@ -51,8 +53,11 @@ pub(crate) fn apply_failure(
         }
         // A `rescue` is meant for task failures, and may be destructive.
         _ if has_deviated => {
-            let exit =
-                if run.rules.has_refused(ctx.host) { HostExit::Failed } else { HostExit::Stale };
+            let exit = if has_failed_check || run.rules.has_refused(ctx.host) {
+                HostExit::Failed
+            } else {
+                HostExit::Stale
+            };
             ctx.batch.remove_host(run, ctx.host, exit);
             false
         }

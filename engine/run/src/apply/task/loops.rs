@@ -322,11 +322,13 @@ impl TaskContext<'_> {
                 outcome.to_task_result(elapsed, Some(label.unwrap_or_else(|| "None".into()))),
             );
             let reported_label = outcome.last_result.as_ref().and_then(|_| result.item.clone());
-            self.run.observer.observe(&Event::ItemDone {
-                task: self.task_info.clone(),
-                host: self.host.to_string(),
-                result,
-            });
+            if !self.is_repeated_check {
+                self.run.observer.observe(&Event::ItemDone {
+                    task: self.task_info.clone(),
+                    host: self.host.to_string(),
+                    result,
+                });
+            }
             // With `ignore_unreachable`, a later item may still cause it to be ignored.
             let unreachable = outcome.status == Status::Unreachable
                 && self.inherited.innermost_keyword("ignore_unreachable").is_none();

@@ -17,6 +17,7 @@ mod observe;
 mod resource;
 mod restore;
 mod retention;
+pub(crate) mod rollout;
 mod secrecy;
 mod store;
 mod xattr_fields;

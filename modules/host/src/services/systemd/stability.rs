@@ -44,7 +44,7 @@ impl Unit {
             && self.property("Type") != "oneshot"
     }
 
-    fn is_awaiting_restart(&self) -> bool {
+    pub(crate) fn is_awaiting_restart(&self) -> bool {
         self.property("SubState") == "auto-restart"
     }
 

@@ -30,6 +30,8 @@
       vars:
         jubatus_unit_ports: ["{{ jubatus_turn.port }}"]
         jubatus_restart_now: true
+      # This makes `engine undo` restart one host at a time too.
+      throttle: 1
 
     - name: Wait until the restarted server has copied the model
       znode:

@@ -19,6 +19,8 @@
       import_tasks: supervisor_unit.yaml
       vars:
         jubatus_restart_now: true
+      # This makes `engine undo` restart one host at a time too.
+      throttle: 1
 
     - name: Wait until the ended servers are no longer registered
       znode:

@@ -6,7 +6,7 @@ use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::Query;
 use host::ledger::undo::{LedgerRun, StoredRun, UndoHistory};
-use host::unstable::{Generation, RecordKeys};
+use host::unstable::{Generation, RecordKeys, Rollout};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
 use protocol::ledger::TaskOwner;
@@ -136,6 +136,15 @@ impl HostHistory {
         self.users.iter().flat_map(|(_, user_history)| &user_history.stored)
     }
 
+    /// Returns how these runs have paced their changes of this host.
+    pub(super) fn rollout(&self, runs: &[String]) -> Rollout {
+        let mut rollout = Rollout::default();
+        for run in self.runs_with_undo_data().filter(|run| runs.contains(&run.id)) {
+            rollout.merge(&run.rollout);
+        }
+        rollout
+    }
+
     /// Returns the runs that are recorded only in a ledger.
     pub(super) fn ledger_only_runs(&self) -> Vec<&LedgerRun> {
         let finished_run_ids =
@@ -207,8 +216,9 @@ impl HostHistory {
                 let reason = "these commands reported no change, but undo cannot verify that";
                 irreversible_changes.push((task.clone(), reason.to_owned()));
             }
-            let same_run = self.runs_with_undo_data().filter(|other| other.id == run.id);
-            let has_ended = same_run.flat_map(|other| &other.ends).any(|end| end.run == run.id);
+            let mut same_run = self.runs_with_undo_data().filter(|other| other.id == run.id);
+            let has_ended = same_run
+                .any(|part| part.began_on_resume || part.ends.iter().any(|end| end.run == run.id));
             if run.is_expired {
                 let reason = "their undo data has expired (see `undo_runs` and `undo_megabytes`)";
                 irreversible_changes

@@ -28,6 +28,8 @@ pub(crate) struct HostJournal {
     pub(crate) occurrences: HashMap<String, u32>,
     /// True once the host has reached a step that was not finished in the resumed run.
     pub(crate) is_past_resume_point: bool,
+    /// True if the resumed run is known to have reached the host.
+    was_reached: bool,
     /// The finished steps of the current task.
     pub(crate) finished_steps: Vec<FinishedStep>,
 }
@@ -128,6 +130,7 @@ impl Journal {
         self.with_host(&step.host.clone(), |journal| {
             journal.is_past_resume_point |=
                 !response.earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
+            journal.was_reached |= response.earlier.is_some();
             journal.finished_steps.push(FinishedStep {
                 connection: target.connection.clone(),
                 user: target.user.clone(),
@@ -152,6 +155,16 @@ impl Run {
     /// The ID of the run that this one resumes.
     pub(crate) fn resumed_run(&self) -> Option<&str> {
         self.records.journal.resumed_run_id.get().map(String::as_str)
+    }
+
+    pub(crate) fn is_resumed_apply(&self) -> bool {
+        self.mode.is_apply() && self.resumed_run().is_some()
+    }
+
+    /// Returns true if this run resumes one that has left no journal on a host.
+    pub(crate) fn is_new_to_resumed_run(&self, host: &str) -> bool {
+        self.is_resumed_apply()
+            && !self.records.journal.with_host(host, |journal| journal.was_reached)
     }
 
     /// Resumes this project's last interrupted run.
@@ -197,7 +210,11 @@ impl Run {
             |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
         let hosts =
             runs_by_host.filter(|(_, runs)| has_run(runs)).map(|(host, _)| host.clone()).collect();
-        self.remotes.set_resumed_run(ResumedRun { project, run: run.clone(), hosts });
+        let resumed = ResumedRun { project, run: run.clone(), hosts };
+        for host in &resumed.hosts {
+            self.records.journal.with_host(host, |journal| journal.was_reached = true);
+        }
+        self.remotes.set_resumed_run(resumed);
         // This is only called once, so it cannot fail.
         let _ = self.records.journal.resumed_run_id.set(run);
     }

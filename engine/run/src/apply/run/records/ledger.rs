@@ -336,7 +336,9 @@ impl Run {
         report.scope.is_complete_everywhere = is_complete && self.options.is_whole_project;
         report.scope.due_removals =
             self.pruning.with_host(host, |state| std::mem::take(&mut state.due));
-        report.recording = self.undo_recording(host);
+        report.recording = self
+            .undo_recording(host, Default::default())
+            .map(|recording| recording.with_began_on_resume(self.is_new_to_resumed_run(host)));
         self.records.ledger_usage.add_irreversible(host, &mut report);
         let has_changed = report.run.hosts.iter().any(|host_run| host_run.changed > 0);
         let query = Query::Finish(report);

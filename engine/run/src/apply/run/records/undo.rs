@@ -3,12 +3,12 @@
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use host::ledger::undo::UndoRecording;
-use host::unstable::encode_undo_recording;
+use host::unstable::{Rollout, Wave, encode_undo_recording};
 use language::locks::lock;
 use plan::annotations::UndoSummary;
 use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Mutex;
 
 /// The runs that an undo reverts.
@@ -144,7 +144,11 @@ impl Run {
     }
 
     /// Returns how a host records this run's changes; `None` if it does not.
-    pub(crate) fn undo_recording(&self, host: &str) -> Option<UndoRecording> {
+    pub(crate) fn undo_recording(
+        &self,
+        host: &str,
+        waves: BTreeSet<Wave>,
+    ) -> Option<UndoRecording> {
         // A destroy is meant to leave nothing behind.
         let is_recorded = self.mode.is_apply() && self.options.destroy.is_none();
         let project = self.options.project.clone().filter(|_| is_recorded)?;
@@ -159,13 +163,15 @@ impl Run {
             self.records.started.microseconds(),
             self.is_undo(),
             self.options.undo_limits,
-        );
+        )
+        .with_rollout(Rollout { waves, wait_ms: self.records.waits.longest_ms() });
         Some(recording.with_keys(keys, has_team_key).with_inventory(self.inventory_id().clone()))
     }
 
     /// Makes a host keep undo data for a request.
-    pub(crate) fn keep_undo_data(&self, host: &str, request: &mut Request) {
-        request.undo_recording = self.undo_recording(host).as_ref().and_then(encode_undo_recording);
+    pub(crate) fn keep_undo_data(&self, host: &str, waves: BTreeSet<Wave>, request: &mut Request) {
+        request.undo_recording =
+            self.undo_recording(host, waves).as_ref().and_then(encode_undo_recording);
     }
 
     /// Marks a task as irreversible if the host could not keep undo data for it.

@@ -189,8 +189,8 @@ impl Host {
     fn take_writer(&mut self, recording: &Encoded) -> Result<Option<UndoLogWriter>, String> {
         let recording: UndoRecording = recording.decode()?;
         match self.memory.agent.take::<UndoLogWriter>() {
-            Some(writer) if writer.recording == recording => Ok(Some(writer)),
-            _ => UndoLogWriter::open(recording),
+            Some(writer) => writer.continue_with(recording),
+            None => UndoLogWriter::open(recording),
         }
     }
 

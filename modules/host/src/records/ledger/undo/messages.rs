@@ -2,6 +2,7 @@
 
 use super::holds::{Assessment, Holds};
 use super::resource::Resource;
+use super::rollout::{Rollout, ServiceHealth, ServiceId};
 use crate::records::ledger::journal::encryption::RecordKeys;
 use protocol::ledger::TaskOwner;
 use protocol::messages::PendingHandler;
@@ -44,6 +45,11 @@ pub struct UndoRecording {
     pub(super) has_team_key: bool,
     #[serde(default)]
     pub(super) inventory: Vec<String>,
+    /// Unlike the other fields, this one differs between the requests of a run.
+    #[serde(default)]
+    pub(super) rollout: Rollout,
+    #[serde(default)]
+    pub(super) began_on_resume: bool,
 }
 
 impl UndoRecording {
@@ -64,6 +70,8 @@ impl UndoRecording {
             keys: RecordKeys::default(),
             has_team_key: false,
             inventory: Vec::new(),
+            rollout: Rollout::default(),
+            began_on_resume: false,
         }
     }
 
@@ -72,6 +80,20 @@ impl UndoRecording {
     #[must_use]
     pub fn with_inventory(self, inventory: Vec<String>) -> UndoRecording {
         UndoRecording { inventory, ..self }
+    }
+
+    /// Sets how the request's changes are paced.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_rollout(self, rollout: Rollout) -> UndoRecording {
+        UndoRecording { rollout, ..self }
+    }
+
+    /// Sets [`StoredRun::began_on_resume`], at the end of a run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_began_on_resume(self, began_on_resume: bool) -> UndoRecording {
+        UndoRecording { began_on_resume, ..self }
     }
 
     /// Sets the keys that encrypt previous contents.
@@ -118,6 +140,14 @@ pub struct StoredRun {
     /// The sources of its inventory; empty if unknown.
     #[doc(hidden)]
     pub inventory: Vec<String>,
+    /// How it was paced. Earlier releases omit this.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Rollout::is_empty")]
+    pub rollout: Rollout,
+    /// True if the run reached this host only after it was resumed, so `ends` lacks its own end.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub began_on_resume: bool,
     /// The length of the log when the run ended.
     pub(super) log_bytes: Option<u64>,
     /// A digest of the names of the resources that the run changed.
@@ -232,6 +262,9 @@ pub enum UndoStep {
     /// Follows `Assess`, and finds the removals that another owner objects to.
     #[doc(hidden)]
     FindOwners,
+    /// Only reads the state of these services, and of those that the undo restarts.
+    #[doc(hidden)]
+    CheckServices(Vec<ServiceId>),
 }
 
 /// A request to plan or perform one step of an undo.
@@ -325,4 +358,8 @@ pub struct StepAnswer {
     #[doc(hidden)]
     #[serde(default)]
     pub assessment: Assessment,
+    /// From `CheckServices`.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub services: ServiceHealth,
 }

@@ -95,6 +95,7 @@ impl<'a> PreparedUndoStep<'a> {
         match &self.request.step {
             UndoStep::Assess => restorer.answer.assessment = restorer.assess()?,
             UndoStep::FindOwners => restorer.answer.assessment = other_owners::objections(request)?,
+            UndoStep::CheckServices(others) => restorer.check_services(others)?,
             UndoStep::StopServices => {
                 restorer.record_rollback_time();
                 restorer.list_irreversible();

@@ -89,6 +89,8 @@ fn update_run_metadata(
             run.host = Some(recording.owner.host.clone());
         }
         run.has_personal_key |= recording.limits.keeps_secrets;
+        run.began_on_resume |= recording.began_on_resume;
+        run.rollout.merge(&recording.rollout);
         change(run);
     };
     store::edit_volatile(&directory.join(METADATA_FILE), update, |_| false)
@@ -310,6 +312,21 @@ impl UndoLogWriter {
             run_bytes,
             earlier_runs,
         }))
+    }
+
+    /// Returns the writer for the next request: this one, unless the request has another run.
+    pub(super) fn continue_with(
+        mut self,
+        recording: UndoRecording,
+    ) -> Result<Option<UndoLogWriter>, String> {
+        let previous = std::mem::replace(&mut self.recording.rollout, recording.rollout.clone());
+        if self.recording != recording {
+            return UndoLogWriter::open(recording);
+        }
+        if !recording.rollout.waves.is_subset(&previous.waves) {
+            update_run_metadata(&self.directory, &recording, |_| ())?;
+        }
+        Ok(Some(self))
     }
 
     /// Returns the number of bytes that this run's contents may still take.

@@ -4,8 +4,10 @@ use super::{RestoreResult, Restorer, bool_field};
 use crate::Command;
 use crate::records::ledger::undo::history::ResourceHistory;
 use crate::records::ledger::undo::resource::{Resource, ServiceManager};
+use crate::records::ledger::undo::rollout::ServiceId;
 use crate::services::init_scripts::{DesiredService, InitSystem};
 use crate::services::systemd::{DesiredUnit, RunState, Scope};
+use indexmap::IndexSet;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 
@@ -89,6 +91,39 @@ impl Restorer<'_> {
             }) {
                 let result = self.restart_service(resource, *is_reload);
                 self.report_result(&resource.label(), result)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Finds the running services that the undo restarts, and the services that are down. `others`
+    /// are those that it restarts on other hosts.
+    pub(super) fn check_services(&mut self, others: &[ServiceId]) -> Result<(), ModuleError> {
+        let history = self.history;
+        let restarted = history.restarts.iter().filter(|(_, is_reload)| !**is_reload);
+        let own: IndexSet<&Resource> = restarted.map(|(resource, _)| resource).collect();
+        let others = others.iter().map(|service| &service.0).filter(|other| !own.contains(other));
+        for resource in own.iter().copied().chain(others) {
+            let Some((manager, name)) = resource.as_service() else { continue };
+            let is_own = own.contains(resource);
+            let wanted = history.resources.get(resource).map(ResourceHistory::flags_to_restore);
+            let should_run = wanted.and_then(|wanted| bool_field(&wanted, "running"));
+            let is_down = match scope_of(manager) {
+                // Only the system's own manager is certain to answer on another host.
+                Some(scope) if is_own || scope == Scope::System && self.host.runs_systemd() => {
+                    let unit = self.host.units(scope).observe(name)?;
+                    let is_in_use = unit.has_failed()
+                        || unit.is_running()
+                        || unit.enabled() == Some(true)
+                        || should_run.unwrap_or(is_own);
+                    unit.exists() && is_in_use && (!unit.is_running() || unit.is_awaiting_restart())
+                }
+                _ => false,
+            };
+            if is_down {
+                self.answer.services.down.push(ServiceId(resource.clone()));
+            } else if is_own && should_run.is_none() {
+                self.answer.services.to_restart.push(ServiceId(resource.clone()));
             }
         }
         Ok(())

@@ -1,0 +1,202 @@
+//! Reverts a rolling update in the waves in which it was applied, starting with the last.
+
+use super::health::{Health, Member};
+use super::histories::HostHistory;
+use super::{HostUndo, recorded_task_info, report_result};
+use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::format_host_list;
+use crate::apply::run::records::undo::UndoScope;
+use crate::apply::task::statistics;
+use futures::future::join_all;
+use host::unstable::Wave;
+use indexmap::{IndexMap, IndexSet};
+use language::diagnostic::Diagnostic;
+use plan::SerialBatch;
+use plan::event::{Event, Status, TaskResult};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+const MIN_PAUSE_SECONDS: u64 = 2;
+/// The recorded wait may include a prompt or a soak time.
+const MAX_PAUSE_SECONDS: u64 = 300;
+const INTERRUPT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// In a larger fleet, only the last wave is checked again, so that the queries grow linearly.
+const MAX_HOSTS_CHECKED_PER_WAVE: usize = 32;
+
+/// Reverts `hosts`. `peers` have nothing to revert, but may run the same services.
+pub(super) async fn revert<'a>(
+    run: &Run,
+    undo: &UndoScope,
+    hosts: Vec<HostUndo<'a>>,
+    peers: Vec<&'a HostHistory>,
+    mut unread_hosts: &[(&'a str, Diagnostic)],
+) {
+    let is_rolling = hosts.iter().any(HostUndo::is_rolling);
+    hosts.iter().for_each(|host| run.records.waits.raise_to(host.rollout.wait_ms));
+    let (mut health, mut fleet) = (Health::default(), members(&hosts));
+    if is_rolling || hosts.len() > 1 && !run.mode.is_apply() {
+        health.refresh(run, &fleet).await;
+    }
+    if is_rolling && health.has_services() {
+        fleet.extend(peers.into_iter().map(|peer| (peer, &[][..])));
+        health.refresh(run, &fleet).await;
+        unread_hosts.iter().for_each(|(host, why)| health.mark_unknown(host, why.summary.clone()));
+    }
+    let waves = split_into_waves(hosts, &health);
+    let (count, mut stop_reason, mut warnings) = (waves.len(), None, IndexSet::new());
+    for (number, mut wave) in (1..).zip(waves) {
+        let names: Vec<&str> = wave.iter().map(|host| host.history.host.as_str()).collect();
+        let unread_hosts = std::mem::take(&mut unread_hosts);
+        let listed = names.iter().chain(unread_hosts.iter().map(|(host, _)| host));
+        run.observer.observe(&Event::PlayStarted {
+            play: "undo".into(),
+            hosts: listed.map(|host| (*host).to_owned()).collect(),
+            free: false,
+            checks: !run.mode.is_apply(),
+            wave: (count > 1).then_some(SerialBatch { number, of: count, most_failed: Some(0.0) }),
+        });
+        for (host, error) in unread_hosts {
+            run.report_unread_ledger(host, error);
+            undo.not_undone.add(host, "everything: its undo data could not be read".to_owned());
+        }
+        let is_guarded = wave.iter().any(HostUndo::is_rolling);
+        let objection = health.objection(&names).filter(|_| is_guarded);
+        if run.mode.is_apply() {
+            stop_reason = stop_reason.or_else(|| objection.clone());
+        }
+        if let Some(reason) = stop_reason.as_ref().filter(|_| !run.is_stopped()) {
+            wave.into_iter().for_each(|host| host.hold_back(reason));
+            continue;
+        }
+        let mut steps = Vec::new();
+        for host in &mut wave {
+            steps.push(host.run_steps());
+        }
+        join_all(steps).await;
+        let has_changed = wave.iter().any(|host| host.has_changed);
+        let pauses = number < count && wave.iter().any(|host| host.has_changed_service);
+        let failed = names.iter().zip(&wave).find(|(_, host)| host.has_stopped_early());
+        if !run.mode.is_apply() {
+            warnings.extend(objection.filter(|_| has_changed).map(outage_warning));
+            warnings.extend(pauses.then(|| pause_warning(run)));
+            warnings.extend(simultaneous_restart_warnings(&wave, &health));
+        } else if let Some((host, _)) = failed {
+            stop_reason = Some(format!("the undo has failed on {host}"));
+        }
+        let reverted = members(&wave);
+        wave.into_iter().for_each(HostUndo::finish);
+        if run.mode.is_apply() && pauses && stop_reason.is_none() {
+            pause(run, names[0]).await;
+            let is_small = fleet.len() <= MAX_HOSTS_CHECKED_PER_WAVE;
+            health.refresh(run, if is_small { &fleet } else { &reverted }).await;
+        }
+    }
+    warnings.into_iter().for_each(|text| run.warn(Diagnostic::input(text)));
+}
+
+fn members<'a>(hosts: &[HostUndo<'a>]) -> Vec<Member<'a>> {
+    hosts.iter().map(|host| (host.history, host.run_ids)).collect()
+}
+
+/// Groups the hosts that the runs have always changed together. Returns at least one wave.
+fn split_into_waves<'a>(hosts: Vec<HostUndo<'a>>, health: &Health<'_>) -> Vec<Vec<HostUndo<'a>>> {
+    let is_rolling = hosts.iter().any(HostUndo::is_rolling);
+    let mut groups: BTreeMap<(usize, Vec<Wave>), Vec<HostUndo<'a>>> = BTreeMap::new();
+    let mut out_of_service = Vec::new();
+    for host in hosts {
+        let name = &host.history.host;
+        let down_count = if is_rolling { health.down_count(name) } else { 0 };
+        // These hosts have nothing to lose, and a member may be unable to start without the others.
+        if down_count > 0 && health.to_restart(name).is_empty() {
+            out_of_service.push(host);
+        } else {
+            let newest_first = host.rollout.waves.iter().rev().copied().collect();
+            groups.entry((down_count, newest_first)).or_default().push(host);
+        }
+    }
+    let mut waves = Vec::new();
+    if !out_of_service.is_empty() || groups.is_empty() {
+        waves.push(out_of_service);
+    }
+    for ((_, recorded), mut hosts) in groups.into_iter().rev() {
+        let limit = recorded.iter().filter_map(|wave| wave.throttle).min().unwrap_or(usize::MAX);
+        while !hosts.is_empty() {
+            waves.push(hosts.split_off(hosts.len().saturating_sub(limit.max(1))));
+        }
+    }
+    waves
+}
+
+/// Returns twice the time that the apply has waited, because start-up times vary.
+fn pause_seconds(run: &Run) -> u64 {
+    let seconds = run.records.waits.longest_ms().saturating_mul(2).div_ceil(1000);
+    seconds.clamp(MIN_PAUSE_SECONDS, MAX_PAUSE_SECONDS)
+}
+
+async fn pause(run: &Run, host: &str) {
+    let (started, seconds) = (Instant::now(), pause_seconds(run));
+    let text = format!("waiting {seconds} s before the next wave");
+    run.observer.observe(&Event::Message { host: host.to_owned(), text });
+    while started.elapsed().as_secs() < seconds && !run.is_stopped() {
+        tokio::time::sleep(INTERRUPT_POLL_INTERVAL).await;
+    }
+}
+
+fn pause_warning(run: &Run) -> String {
+    format!(
+        "the playbook's health checks do not run; the undo waits {} s between waves, and stops if a restarted service is not running",
+        pause_seconds(run)
+    )
+}
+
+fn outage_warning(objection: String) -> String {
+    format!(
+        "{objection}; unless it recovers, the undo stops before it restarts that service elsewhere"
+    )
+}
+
+/// A playbook can also order its restarts with loops or separate plays, which leave no waves.
+fn simultaneous_restart_warnings(wave: &[HostUndo<'_>], health: &Health<'_>) -> Vec<String> {
+    let mut hosts_by_service: IndexMap<&str, Vec<String>> = IndexMap::new();
+    for host in wave.iter().filter(|host| host.has_changed_service) {
+        for service in health.to_restart(&host.history.host) {
+            hosts_by_service.entry(service.name()).or_default().push(host.history.host.clone());
+        }
+    }
+    hosts_by_service.retain(|_, hosts| hosts.len() > 1);
+    let describe = |(service, hosts): (&str, Vec<String>)| {
+        let hosts = format_host_list(&hosts);
+        format!(
+            "{service} restarts on {hosts} at the same time; to avoid that, undo them separately with `--limit`"
+        )
+    };
+    hosts_by_service.into_iter().map(describe).collect()
+}
+
+impl HostUndo<'_> {
+    fn is_rolling(&self) -> bool {
+        !self.rollout.waves.is_empty()
+    }
+
+    fn has_stopped_early(&self) -> bool {
+        self.has_failed
+            || self.exit_reason.is_some()
+            || self.run.progress.exit_reason(&self.history.host).is_some()
+    }
+
+    /// Fails the host without changing it.
+    fn hold_back(mut self, reason: &str) {
+        let (run, host, name) = (self.run, &self.history.host, "check the other hosts");
+        let task = recorded_task_info(name, "undo", "undo", name, false);
+        let hint = "repair that host or exclude it with `--limit`, and run `engine undo` again";
+        let result = TaskResult {
+            hint: Some(hint.to_owned()),
+            ..TaskResult::without_changes(Status::Failed, Some(reason.to_owned()))
+        };
+        statistics::count_result(run, host, &task.module, &result);
+        report_result(run, task, host, result);
+        self.not_undone.entry(reason.to_owned()).or_default().insert("everything".to_owned());
+        self.has_failed = true;
+        self.finish();
+    }
+}

@@ -1,0 +1,130 @@
+//! A resumed run repeats the health checks that guard its remaining changes.
+
+use crate::support::project::Project;
+
+const APPLY: &str = "apply -i hosts --yes";
+const RESUME: &str = "apply -i hosts --yes --resume";
+const CHECK: &str = "name: Check, command: 'test ! -e down-{{ peer }}', changed_when: false";
+const CONFIGURE: &str = "{copy: {dest: '{{ inventory_hostname }}.conf', content: new}}";
+/// Fails while the host has a file `broken-HOST`.
+const RESTART: &str =
+    "{shell: 'test ! -e broken-{{ inventory_hostname }} && echo {{ inventory_hostname }} >>log'}";
+
+/// Returns a project for the hosts `a` and `b`, whose restart fails on `broken_host`.
+fn project(keywords: &str, tasks: &[&str], broken_host: &str) -> Project {
+    let tasks = tasks.join(", ");
+    Project::new(&[
+        ("hosts", "a peer=b\nb peer=a\n[all:vars]\nansible_connection=local\n"),
+        (
+            "site.yaml",
+            &format!("- {{hosts: all, gather_facts: false, tasks: [{tasks}], {keywords}}}"),
+        ),
+        (&format!("broken-{broken_host}"), ""),
+    ])
+}
+
+fn rename(project: &Project, from: &str, to: &str) {
+    std::fs::rename(project.path(from), project.path(to)).expect("the file exists");
+}
+
+#[test]
+fn every_kind_of_check_stops_the_next_change() {
+    let retried = format!("{{{CHECK}, register: r, until: r.rc == 0, retries: 1, delay: 0}}");
+    let registered = format!("{{{CHECK}, register: r, failed_when: false}}");
+    let overwrite = "{command: 'true', register: r}";
+    for tasks in [
+        format!("{{{CHECK}}}"),
+        format!("{{{CHECK}, check_mode: false, loop: [1, 2]}}, {CONFIGURE}"),
+        format!("{retried}, {CONFIGURE}, {{set_fact: {{peer: nobody}}}}"),
+        format!("{registered}, {{assert: {{that: r.rc == 0}}}}, {overwrite}"),
+        format!("{registered}, {{set_fact: {{rc: '{{{{ r.rc }}}}'}}}}, {{fail: , when: rc != 0}}"),
+        "{stat: {path: 'down-{{ peer }}'}, register: r, failed_when: r.stat.exists}".to_owned(),
+    ] {
+        let project = project("serial: 1", &[&tasks, RESTART], "a");
+        project.run(3, APPLY);
+        rename(&project, "broken-a", "down-b");
+        let output = project.run(3, RESUME);
+        assert!(output.contains("no longer passes"), "{tasks}\n{output}");
+        assert!(project.lines("log").is_empty(), "{tasks}");
+        rename(&project, "down-b", "repaired");
+        project.run(0, RESUME);
+        assert_eq!(project.lines("log"), ["a", "b"], "{tasks}");
+    }
+}
+
+#[test]
+fn a_finished_wave_does_not_block_the_repair_of_a_later_one() {
+    let check = format!("{{{CHECK}, check_mode: false}}");
+    let project = project("serial: 1", &[&check, CONFIGURE, RESTART], "b");
+    project.run(3, APPLY);
+    rename(&project, "broken-b", "down-b");
+    project.run(0, RESUME);
+    assert_eq!(project.lines("log"), ["a", "b"]);
+}
+
+#[test]
+fn a_finished_wave_checks_again_if_it_has_new_work() {
+    let project = project("serial: 1", &[&format!("{{{CHECK}}}"), CONFIGURE, RESTART], "b");
+    project.run(3, APPLY);
+    rename(&project, "broken-b", "down-b");
+    project.write("a.conf", "by hand");
+    project.run(3, RESUME);
+    assert_eq!([project.lines("a.conf"), project.lines("log")], [["by hand"], ["a"]]);
+}
+
+#[test]
+fn a_failed_check_can_be_skipped_but_not_ignored_or_rescued() {
+    let gate = "{assert: {that: \"'broken-a' is not exists\"}}";
+    for task in [
+        "{name: Work, raw: 'echo work >>log', failed_when: false}",
+        "{name: Work, shell: 'echo work >>log', ignore_errors: true}",
+        "{block: [{name: Work, shell: 'echo work >>log'}], rescue: [{shell: 'echo rescue >>log'}]}",
+    ] {
+        let project = project("serial: 1", &[&format!("{{{CHECK}}}"), gate, task], "a");
+        project.run(3, APPLY);
+        rename(&project, "broken-a", "down-b");
+        project.run(3, RESUME);
+        assert!(project.lines("log").is_empty(), "{task}");
+        project.run(0, &format!("{RESUME} --limit a --start-at-task Work"));
+        assert_eq!(project.lines("log"), ["work"], "{task}");
+    }
+}
+
+#[test]
+fn a_check_with_run_once_guards_the_whole_batch_of_a_saved_plan() {
+    let check = format!("{{{CHECK}, run_once: true, retries: 1, delay: 0}}");
+    let project = project("", &[&check, RESTART], "b");
+    project.run(0, "plan -i hosts --out plan.json");
+    project.run(3, "apply plan.json");
+    rename(&project, "broken-b", "down-b");
+    project.run(3, "apply plan.json --resume");
+    assert_eq!(project.lines("log"), ["a"]);
+    rename(&project, "down-b", "repaired");
+    project.run(0, "apply plan.json --resume");
+    assert_eq!(project.lines("log"), ["a", "b"]);
+}
+
+#[test]
+fn decisions_and_hidden_changes_are_not_repeated() {
+    let clean = "{name: Clean, command: rm -f a.conf, changed_when: false}";
+    let query =
+        "{shell: 'cat a.conf || true', register: old, changed_when: false, check_mode: false}";
+    let install = format!("{{block: [{CONFIGURE}, {RESTART}, {RESTART}], when: old.stdout == ''}}");
+    let project = project("serial: 1", &[clean, query, &install], "a");
+    project.run(3, &format!("{APPLY} --limit a"));
+    rename(&project, "broken-a", "repaired");
+    let output = project.run(0, &format!("{RESUME} --limit a"));
+    assert!(output.contains("`Clean` is not repeated"), "{output}");
+    assert_eq!(project.lines("a.conf"), ["new"]);
+    assert_eq!(project.lines("log"), ["a", "a"]);
+}
+
+#[test]
+fn a_saved_plan_explains_the_waves_that_a_failed_check_prevents() {
+    let check = format!("{{{CHECK}, check_mode: false}}");
+    let project = project("serial: 1", &[&check, CONFIGURE], "nobody");
+    project.run(0, "plan -i hosts --out plan.json");
+    project.write("down-b", "");
+    let output = project.run(5, "apply plan.json");
+    assert!(output.contains("b is not reached, because a task now fails"), "{output}");
+}

@@ -1,0 +1,127 @@
+//! Resuming and undoing a rolling update of the etcd cluster from the manual's guide.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use tests::program::repository_root;
+use tests::{Hosts, Program, poll_until};
+
+const MEMBERS: [usize; 3] = [0, 1, 2];
+
+struct Cluster {
+    hosts: Hosts,
+    directory: tempfile::TempDir,
+}
+
+/// Returns the guide's code block that starts with a file's name.
+fn guide_file(name: &str) -> String {
+    let guide = std::fs::read_to_string(repository_root().join("engine/docs/cluster.md")).unwrap();
+    let (_, rest) = guide.split_once(&format!("# {name}\n")).unwrap();
+    rest.split_once("```").unwrap().0.replace("update_cache: true, cache_valid_time: 3600", "")
+}
+
+impl Cluster {
+    fn start() -> Cluster {
+        let hosts = Hosts::for_test(MEMBERS.len(), &["etcd-server"]);
+        for member in MEMBERS {
+            hosts.sh(member, "systemctl stop etcd; rm -rf /var/lib/etcd/*");
+        }
+        let cluster = Cluster { hosts, directory: tempfile::tempdir().unwrap() };
+        cluster.write("hosts.yaml", &cluster.hosts.inventory("ubuntu"));
+        let lines = MEMBERS.map(|n| format!("node-{n} private_ip={}\n", cluster.hosts.address(n)));
+        cluster.write("etcd.ini", &format!("[etcd]\n{}", lines.concat()));
+        cluster.write("etcd.j2", &guide_file("templates/etcd.j2"));
+        cluster.write("site.yaml", &guide_file("site.yaml"));
+        cluster.run(0, "apply -e wave=100%");
+        cluster
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.directory.path().join(name), text).unwrap();
+    }
+
+    #[track_caller]
+    fn run(&self, code: i32, command: &str) -> String {
+        let args = command.split(' ').chain(["--yes", "-i", "hosts.yaml", "-i", "etcd.ini"]);
+        let path = self.directory.path();
+        let run = Program::engine(args, path, path).run().expect_exit(code);
+        run.out + &run.err
+    }
+
+    /// Returns the setting of each running process; empty for a member that is down.
+    fn log_levels(&self) -> [String; 3] {
+        let script = "grep -szoP '(?<=ETCD_LOG_LEVEL=).*' /proc/$(systemctl show -P MainPID etcd)/environ | tr -d '\\0'";
+        MEMBERS.map(|member| self.hosts.sh(member, script))
+    }
+
+    fn start_member(&self, member: usize) {
+        self.hosts.sh(member, "systemctl reset-failed etcd; systemctl start etcd");
+        for member in MEMBERS {
+            let check = format!("curl -fs http://{}:2379/health", self.hosts.address(member));
+            poll_until(|| self.hosts.run(member, &check).ok().filter(|run| run.status.success()))
+                .unwrap();
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn resume_and_undo_restart_no_member_while_another_is_down() {
+    let cluster = Cluster::start();
+    cluster.write("etcd.j2", "{{ mistake }}");
+    cluster.run(3, "apply -e log_level=warn");
+    cluster.write("etcd.j2", &guide_file("templates/etcd.j2"));
+    cluster.hosts.sh(1, "systemctl stop etcd");
+    let output = cluster.run(3, "apply -e log_level=warn --resume");
+    assert!(output.contains("`Check the other members` no longer passes"), "{output}");
+    assert_eq!(cluster.log_levels(), ["info", "", "info"]);
+    cluster.start_member(1);
+    cluster.run(0, "apply -e log_level=warn --resume");
+    assert_eq!(cluster.log_levels(), ["warn"; 3]);
+
+    cluster.hosts.sh(1, "systemctl stop etcd");
+    let output = cluster.run(3, "undo");
+    assert!(output.contains("etcd.service is not running on node-1"), "{output}");
+    assert_eq!(cluster.log_levels(), ["warn", "", "warn"]);
+    cluster.start_member(1);
+    let (listening, _) =
+        cluster.hosts.min_listening_during(3, 2379, || drop(cluster.run(0, "undo")));
+    assert!(listening >= 2, "only {listening} members were listening");
+    assert_eq!(cluster.log_levels(), ["info"; 3]);
+
+    // A member that the apply has not changed counts too.
+    cluster.run(0, "apply -e log_level=error --limit node-0");
+    cluster.hosts.sh(2, "systemctl stop etcd");
+    cluster.run(3, "undo");
+    assert_eq!(cluster.log_levels(), ["error", "info", ""]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn an_undo_repairs_the_broken_member_first() {
+    let cluster = Cluster::start();
+    let template = guide_file("templates/etcd.j2")
+        + "{{ 'ETCD_HEARTBEAT_INTERVAL=soon' if inventory_hostname == 'node-1' }}";
+    cluster.write("etcd.j2", &template);
+    let apply = || drop(cluster.run(3, "apply -e log_level=warn --undo-on-failure=all"));
+    let (listening, _) = cluster.hosts.min_listening_during(3, 2379, apply);
+    assert!(listening >= 2, "only {listening} members were listening");
+    assert_eq!(cluster.log_levels(), ["info"; 3]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn resume_starts_a_member_that_the_failed_run_has_stopped() {
+    let cluster = Cluster::start();
+    cluster.write(
+        "site.yaml",
+        "- {hosts: node-0, become: true, serial: 1, tasks: [
+              {name: Check, uri: {url: 'http://{{ private_ip }}:2379/health'}},
+              {service: {name: etcd, state: stopped}},
+              {command: '{{ upgrade }}'},
+              {service: {name: etcd, state: started}}]}",
+    );
+    cluster.run(3, "apply -e upgrade=/bin/false");
+    let output = cluster.run(0, "apply -e upgrade=/bin/true --resume");
+    assert!(output.contains("`Check` is not repeated"), "{output}");
+    assert_eq!(cluster.log_levels(), ["info"; 3]);
+}
