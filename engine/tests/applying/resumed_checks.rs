@@ -128,3 +128,68 @@ fn a_saved_plan_explains_the_waves_that_a_failed_check_prevents() {
     let output = project.run(5, "apply plan.json");
     assert!(output.contains("b is not reached, because a task now fails"), "{output}");
 }
+
+#[test]
+fn the_checks_of_an_earlier_play_guard_a_rolling_update() {
+    for (hosts, down) in [
+        ("all", "down-a"),
+        ("all, any_errors_fatal: true", "down-b"),
+        ("localhost, vars: {peer: c}", "down-c"),
+    ] {
+        let project = project("serial: 1", &[CONFIGURE, RESTART], "b");
+        let preflight = format!(
+            "- {{hosts: {hosts}, gather_facts: false, tasks: [{{{CHECK}, check_mode: false}}]}}\n"
+        );
+        project.write("site.yaml", preflight + &project.lines("site.yaml").concat());
+        project.run(3, APPLY);
+        rename(&project, "broken-b", down);
+        assert!(project.run(3, RESUME).contains("`Check` no longer passes"), "{hosts}");
+        rename(&project, down, "repaired");
+        project.run(0, RESUME);
+        assert_eq!(project.lines("log"), ["a", "b"], "{hosts}");
+    }
+}
+
+#[test]
+fn a_precondition_of_an_ordinary_play_is_not_repeated() {
+    let is_fresh = "{command: 'test ! -e a.conf', changed_when: false, check_mode: false}";
+    let project = project("", &[is_fresh, CONFIGURE, RESTART], "b");
+    project.run(3, APPLY);
+    rename(&project, "broken-b", "repaired");
+    project.run(0, RESUME);
+    assert_eq!(project.lines("log"), ["a", "b"]);
+}
+
+#[test]
+fn a_wave_is_not_resumed_after_its_cleanup() {
+    for (section, is_resumed) in [
+        ("always: [{command: rm drained}]", false),
+        ("always: [{command: rm drained, changed_when: false}]", false),
+        ("rescue: [{command: rm drained}, {fail: }]", false),
+        ("always: [{debug: }]", true),
+    ] {
+        let block = format!("{{block: [{RESTART}], {section}}}");
+        let project = project("serial: 1", &["{command: touch drained}", &block], "b");
+        let output = project.run(3, APPLY);
+        assert_eq!(output.contains("cannot be resumed"), !is_resumed, "{output}");
+        rename(&project, "broken-b", "repaired");
+        let output = project.run(if is_resumed { 0 } else { 3 }, RESUME);
+        assert_eq!(output.contains("cannot resume"), !is_resumed, "{output}");
+        assert_eq!(project.lines("log").concat(), if is_resumed { "ab" } else { "a" });
+        project.run(0, APPLY);
+    }
+}
+
+#[test]
+fn a_host_that_no_longer_matches_the_plan_fails_its_wave() {
+    for (keywords, restarted) in
+        [("serial: 1", ""), ("serial: 2, max_fail_percentage: 0", ""), ("serial: 2", "bc")]
+    {
+        let project = project(keywords, &[CONFIGURE, RESTART], "nobody");
+        project.write("hosts", "a\nb\nc\n[all:vars]\nansible_connection=local\n");
+        project.run(0, "plan -i hosts --out plan.json");
+        project.write("a.conf", "by hand");
+        project.run(5, "apply plan.json");
+        assert_eq!(project.lines("log").concat(), restarted, "{keywords}");
+    }
+}

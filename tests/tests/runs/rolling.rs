@@ -125,3 +125,58 @@ fn resume_starts_a_member_that_the_failed_run_has_stopped() {
     assert!(output.contains("`Check` is not repeated"), "{output}");
     assert_eq!(cluster.log_levels(), ["info"; 3]);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn resume_stops_a_member_again_that_was_started_by_hand() {
+    let cluster = Cluster::start();
+    cluster.write(
+        "site.yaml",
+        "- {hosts: node-0, become: true, vars: {log_level: warn}, tasks: [
+              {service: {name: etcd, state: stopped}},
+              {command: /bin/true},
+              {command: test -e /run/ready},
+              {template: {src: etcd.j2, dest: /etc/default/etcd}},
+              {service: {name: etcd, state: started}}]}",
+    );
+    cluster.run(3, "apply");
+    cluster.hosts.sh(0, "touch /run/ready; systemctl start etcd");
+    cluster.run(0, "apply --resume");
+    assert_eq!(cluster.log_levels(), ["warn", "info", "info"]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn delegated_restarts_are_undone_one_at_a_time() {
+    let cluster = Cluster::start();
+    cluster.write(
+        "site.yaml",
+        "- {hosts: etcd, become: true, vars: {log_level: warn}, tasks: [
+              {template: {src: etcd.j2, dest: /etc/default/etcd}},
+              {service: {name: etcd, state: restarted}, run_once: true, delegate_to: '{{ item }}', loop: '{{ groups.etcd }}'}]}",
+    );
+    cluster.run(0, "apply");
+    let (listening, _) =
+        cluster.hosts.min_listening_during(3, 2379, || drop(cluster.run(0, "undo")));
+    assert!(listening >= 2, "only {listening} members were listening");
+    assert_eq!(cluster.log_levels(), ["info"; 3]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_repair_within_a_resumed_run_is_not_undone_alone() {
+    let cluster = Cluster::start();
+    let template = guide_file("templates/etcd.j2");
+    cluster.write(
+        "etcd.j2",
+        &format!("{template}{{{{ mistake if inventory_hostname == 'node-1' else '' }}}}"),
+    );
+    cluster.run(3, "apply -e log_level=warn");
+    cluster.write("etcd.j2", &template);
+    cluster.run(0, "apply -e log_level=warn --limit node-1");
+    // Run IDs have whole seconds.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    cluster.run(0, "apply -e log_level=warn --resume");
+    assert!(cluster.run(1, "undo").contains("neither can be undone alone"));
+    assert_eq!(cluster.log_levels(), ["warn"; 3]);
+}

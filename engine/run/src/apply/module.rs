@@ -1,6 +1,7 @@
 //! Runs modules on hosts: completes the arguments, sends the request, and converts the response to
 //! the task's result.
 
+pub(crate) mod abandoned_waves;
 pub(crate) mod arguments;
 pub(crate) mod background;
 pub(crate) mod check_mode;

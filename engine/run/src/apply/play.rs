@@ -221,11 +221,29 @@ async fn run_selected(
     let batches = split_into_batches(run, occurrence.play.serial.as_ref(), &hosts, &scope)?;
     let (batch_count, max_failed_percent) =
         (batches.len(), max_fail_percentage(run, occurrence, &scope)?);
+    run.replayed_checks.begin_play(occurrence.play.serial.is_some());
     let mut batches = batches.into_iter().enumerate();
     while let Some((number, batch_hosts)) = batches.next() {
         let size = batch_hosts.len();
         let (batch_hosts, failed_earlier): (Vec<String>, Vec<String>) =
             batch_hosts.into_iter().partition(is_active);
+        // A host that no longer matches the saved plan may be down, or be the canary that has failed.
+        let is_stale = |host: &&String| run.progress.exit_reason(host) == Some(HostExit::Stale);
+        let stale_count =
+            failed_earlier.iter().filter(|_| batch_count > 1).filter(is_stale).count();
+        let ends_update = |failed_count: usize| {
+            let count = failed_count + stale_count;
+            let percentage = count as f64 * 100.0 / size as f64;
+            stale_count > 0
+                && (count == size || max_failed_percent.is_some_and(|max| percentage > max))
+        };
+        if ends_update(0) && !run.is_stopped() {
+            run.warn(Diagnostic::input(format!(
+                "the run stops at wave {} of `{name}`: hosts that no longer match the plan count as failed",
+                number + 1
+            )));
+            run.stop();
+        }
         if run.is_stopped() {
             batch_hosts
                 .iter()
@@ -262,7 +280,7 @@ async fn run_selected(
         });
         let (failed_count, has_play_ended) = walk_batch(run, batch.clone(), steps.clone()).await;
         offline::inspect::end_batch(run, &batch, &steps).await;
-        if failed_count == size || run.has_exceeded_max_failures() {
+        if failed_count == size || ends_update(failed_count) || run.has_exceeded_max_failures() {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop();
         }

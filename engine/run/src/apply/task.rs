@@ -19,6 +19,7 @@ pub(crate) mod unknown;
 
 use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
+use crate::apply::module::abandoned_waves;
 use crate::apply::module::target::{changed_delegate, empty_delegate_error};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::outcome::disclosure::apply_diff_keyword;
@@ -180,6 +181,9 @@ async fn run_and_commit(
     health_checks::record_task(&ctx, step, &outcome);
     if run.mode.is_apply() && health_checks::has_waited(&ctx, step, &outcome) {
         run.records.waits.record(batch, host, elapsed);
+    }
+    if run.mode.is_apply() && batch.has_serial() {
+        Box::pin(abandoned_waves::record_task(&ctx, step, &outcome)).await;
     }
     let continues = apply_outcome(&ctx, step, outcome, elapsed);
     run.finish_journal_steps(host, continues, status == Status::Failed).await;

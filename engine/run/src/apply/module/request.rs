@@ -4,7 +4,8 @@ use super::check_mode::may_change_host;
 use super::environment::render_environment;
 use super::target::changed_delegate;
 use super::{
-    ContentDisplay, controller_files, external, http, journal, resumed_checks, revert_after, rules,
+    ContentDisplay, abandoned_waves, controller_files, external, http, journal, resumed_checks,
+    revert_after, rules,
 };
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
@@ -236,17 +237,24 @@ pub(crate) async fn send_with_journal_step(
     request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
     if live && recording_host.is_some() && may_write_on_host {
-        let wave = ctx.batch.wave(throttle_limit(ctx, scope)?);
+        // A loop over `delegate_to` is the usual way to restart members one by one without `serial`.
+        let is_delegated_service =
+            target.delegate.is_some() && (traits.manages_service || traits.defines_systemd_unit);
+        let throttle = throttle_limit(ctx, scope)?.or(is_delegated_service.then_some(1));
+        if throttle.is_some() {
+            ctx.batch.is_throttled.store(true, Ordering::Relaxed);
+        }
+        let wave = ctx.batch.wave(throttle);
         ctx.run.keep_undo_data(machine, wave.into_iter().collect(), &mut request);
     }
     let throttle = throttle_semaphore(ctx, scope)?;
-    if throttle.is_some() {
-        ctx.batch.is_throttled.store(true, Ordering::Relaxed);
-    }
     let _throttle_permit = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
+    if let Some(step) = request.step.as_deref().filter(|_| ctx.batch.has_serial()) {
+        Box::pin(abandoned_waves::enter(ctx, target, step)).await?;
+    }
     if live && ctx.run.is_resumed_apply() && !ctx.is_repeated_check {
         Box::pin(resumed_checks::before_request(ctx, target, &request)).await?;
     }

@@ -348,6 +348,7 @@ impl<'a> ConnectionOptions<'a> {
 
 /// Where a task runs: the connection, the `become` user, and the delegate's name if it is not the
 /// task's own host.
+#[derive(Clone)]
 pub(crate) struct Target {
     pub(crate) connection: Connection,
     pub(crate) user: Option<Become>,

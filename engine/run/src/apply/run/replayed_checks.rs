@@ -11,11 +11,11 @@ use super::host_queue::{QueueSlot, QueueSnapshot};
 use crate::graph::Step;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
+use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use plan::event::TaskInfo;
 use protocol::value::Value;
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use tokio::sync::OnceCell;
 
@@ -54,6 +54,11 @@ pub(crate) struct ReplayedTask {
     /// Has its own copy of the host's variables, which later tasks may overwrite.
     pub(crate) scope: HostScope,
     pub(crate) ignores_failure: bool,
+    /// True if it is repeated only before a change in a play with `serial`. Other plays often have
+    /// preconditions that their own changes invalidate, such as an empty data directory.
+    pub(crate) needs_serial: bool,
+    /// True if its failure would have kept all hosts from a later rolling update.
+    pub(crate) is_preflight: bool,
     pub(crate) repeat: Repeat,
     /// All hosts of the batch share the result of a `run_once` task.
     pub(crate) result: OnceCell<Result<Assignments>>,
@@ -91,7 +96,9 @@ pub(crate) struct HostChecks {
     /// True while further tasks belong to the last pending check.
     pub(crate) is_open: bool,
     pub(crate) current_task: CallEffects,
-    has_failed: bool,
+    /// What the replayed tasks of the current play had done.
+    impact: Impact,
+    pub(crate) has_failed: bool,
 }
 
 impl HostChecks {
@@ -105,7 +112,7 @@ impl HostChecks {
 
     /// Records a task that is not part of a check, and could have changed something.
     pub(crate) fn record_other_task(&mut self, impact: Impact) {
-        self.is_open = false;
+        (self.is_open, self.impact) = (false, self.impact.max(impact));
         for check in self.pending.iter_mut().rev().take_while(|check| check.later_impact < impact) {
             check.later_impact = impact;
         }
@@ -114,19 +121,40 @@ impl HostChecks {
 
 /// The checks that each host has yet to repeat.
 #[derive(Default)]
-pub(crate) struct ReplayedChecks(Mutex<HashMap<String, HostChecks>>);
+pub(crate) struct ReplayedChecks {
+    hosts: Mutex<IndexMap<String, HostChecks>>,
+    /// The checks of earlier plays that guard the current rolling update on all hosts.
+    preflights: Mutex<Vec<Check>>,
+}
 
 impl ReplayedChecks {
     pub(crate) fn with_host<T>(&self, host: &str, update: impl FnOnce(&mut HostChecks) -> T) -> T {
-        update(lock(&self.0).entry(host.to_owned()).or_default())
+        update(lock(&self.hosts).entry(host.to_owned()).or_default())
+    }
+
+    /// Drops the checks that have guarded the changes of earlier plays.
+    pub(crate) fn begin_play(&self, has_serial: bool) {
+        let mut preflights = Vec::new();
+        for host in lock(&self.hosts).values_mut() {
+            host.pending.retain(|check| check.later_impact == Impact::None);
+            (host.is_open, host.impact) = (false, Impact::None);
+            let is_preflight =
+                |check: &&Check| has_serial && check.tasks.iter().any(|task| task.is_preflight);
+            preflights.extend(host.pending.iter().filter(is_preflight).cloned());
+        }
+        // The rolling update itself may have made changes since.
+        preflights.iter_mut().for_each(|check| check.later_impact = Impact::Change);
+        *lock(&self.preflights) = preflights;
     }
 
     pub(crate) fn has_pending(&self, host: &str) -> bool {
-        lock(&self.0).get(host).is_some_and(|checks| !checks.pending.is_empty())
+        let has_preflights = !lock(&self.preflights).is_empty();
+        has_preflights
+            || lock(&self.hosts).get(host).is_some_and(|checks| !checks.pending.is_empty())
     }
 
     pub(crate) fn has_failed(&self, host: &str) -> bool {
-        lock(&self.0).get(host).is_some_and(|checks| checks.has_failed)
+        lock(&self.hosts).get(host).is_some_and(|checks| checks.has_failed)
     }
 }
 
@@ -143,11 +171,20 @@ impl Run {
     ) -> Result<()> {
         let checks = &self.replayed_checks;
         // They stay pending until they pass, because the task's `timeout` may cancel this future.
-        for check in checks.with_host(host, |checks| checks.pending.clone()) {
+        let (mut pending, impact) =
+            checks.with_host(host, |host| (host.pending.clone(), host.impact));
+        let needs_preflights = impact != Impact::Downtime;
+        if needs_preflights {
+            pending.extend(lock(&checks.preflights).iter().cloned());
+        }
+        for check in pending {
             let result = check.repeat(self, batch, position).await;
             result.inspect_err(|_| checks.with_host(host, |checks| checks.has_failed = true))?;
         }
         checks.with_host(host, |checks| (checks.pending, checks.is_open) = (Vec::new(), false));
+        if needs_preflights {
+            lock(&checks.preflights).clear();
+        }
         Ok(())
     }
 }
@@ -166,13 +203,14 @@ impl Check {
             let is_registered = task.step.task().is_some_and(|task| task.register.is_some());
             let is_asserted = Some(index) <= last_assertion && (is_registered || !is_query);
             let can_stop_host = is_asserted || is_query && !task.ignores_failure;
-            let has_guarded_earlier_play =
-                self.later_impact != Impact::None && !Arc::ptr_eq(&task.batch, batch);
-            if !can_stop_host || has_guarded_earlier_play {
+            if !can_stop_host || task.needs_serial && !batch.has_serial() {
+                continue;
+            }
+            if !is_query && new_values.is_empty() {
                 continue;
             }
             if let Some(warning) = self.reason_to_skip(task, is_asserted) {
-                if is_query {
+                if is_query && !task.result.initialized() {
                     run.warn(warning);
                 }
                 continue;

@@ -40,14 +40,11 @@ fn query_kind(ctx: &TaskContext<'_>, module: &str, calls: &CallEffects) -> Optio
     if ctx.task.background.is_some() || definition.is_some_and(|module| module.tells_facts) {
         return None;
     }
-    let is_rolling = ctx.batch.has_serial();
     let failed_when = ctx.task.failed_when.as_ref();
     let has_condition = failed_when.is_some() && !is_false(failed_when);
     let reads_others = definition.is_some_and(|module| module.effects == Effects::World);
     if modules::registry::is_read_only(module) && !has_http_write {
-        let is_check = traits.is_health_check
-            || is_retried(ctx)
-            || is_rolling && (reads_others || has_condition);
+        let is_check = traits.is_health_check || is_retried(ctx) || reads_others || has_condition;
         return is_check.then_some(CheckKind::Query);
     }
     // A task that manages a resource could revert what a later task has done to it.
@@ -59,10 +56,10 @@ fn query_kind(ctx: &TaskContext<'_>, module: &str, calls: &CallEffects) -> Optio
         return None;
     }
     let runs_in_plans = is_false(ctx.inherited.innermost_keyword("check_mode"));
-    if is_retried(ctx) || is_rolling && (has_condition || runs_in_plans) {
+    if is_retried(ctx) || has_condition || runs_in_plans {
         return Some(CheckKind::Query);
     }
-    (is_rolling && !has_http_write).then_some(CheckKind::PossibleQuery)
+    (!has_http_write).then_some(CheckKind::PossibleQuery)
 }
 
 /// In a resumed apply, records a finished task as part of a check, or as a change that followed the
@@ -92,7 +89,15 @@ pub(super) fn record_task(ctx: &TaskContext<'_>, step: &Arc<Step>, outcome: &Tas
         }
         return;
     };
+    let is_plain_request =
+        modules::registry::traits(step.module()).is_health_check && !calls.has_http_write;
+    let is_fatal = ctx.bool_keyword_or("any_errors_fatal", ctx.run.options.any_errors_fatal);
+    let stops_all_hosts = is_fatal.is_ok_and(|is_set| is_set)
+        || ctx.batch.max_fail_percentage == Some(0.0)
+        || ctx.batch.size() == 1;
     let task = Arc::new(ReplayedTask {
+        needs_serial: outcome.is_replayed && !is_plain_request && !is_retried(ctx),
+        is_preflight: stops_all_hosts && !ctx.batch.has_serial(),
         kind,
         batch: ctx.batch.clone(),
         step: step.clone(),
@@ -144,7 +149,7 @@ fn repeat<'a>(
         let cause = outcome.to_task_result(Duration::ZERO, None).message;
         let error = cause.into_iter().fold(Diagnostic::input(summary), Diagnostic::note);
         Err(Box::new(error.at(&task.place).hint(
-            "resume when it passes; to skip it, resume with `--limit` and `--start-at-task`",
+            "if a host is down, repair it with `engine apply --limit HOST`, and then apply to all hosts",
         )))
     })
 }

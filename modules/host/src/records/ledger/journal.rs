@@ -253,6 +253,13 @@ fn is_path(resource: &Resource) -> bool {
     Kind::of(&resource.kind).is_path()
 }
 
+/// Returns the link that systemd keeps while a system unit is running. Reading it after each command
+/// is much cheaper than calling `systemctl`.
+fn invocation_link(resource: &Resource) -> Option<String> {
+    (Kind::of(&resource.kind) == Kind::Unit)
+        .then(|| format!("/run/systemd/units/invocation:{}", resource.name))
+}
+
 impl RunJournals {
     /// Returns the path and the cached journal of a step's run and host; `None` without a home
     /// directory.
@@ -655,8 +662,17 @@ impl Journal {
         };
         let resources_to_recheck =
             done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
+        // For example, an operator has started the service that the failed run had stopped.
+        let was_started_or_stopped = |link: String| {
+            let recorded = self.path_fingerprints.get(&link);
+            recorded.is_some_and(|old| old.is_empty() != path_fingerprint(&link).is_empty())
+        };
         let resources_to_recheck = resources_to_recheck
-            .filter(|_| may_have_been_reset || !later.iter().any(|done| done.ran_command))
+            .filter(|resource| {
+                may_have_been_reset
+                    || invocation_link(resource).is_some_and(was_started_or_stopped)
+                    || !later.iter().any(|done| done.ran_command)
+            })
             .cloned()
             .collect();
         let earlier = Some(InterruptedStepState {
@@ -780,7 +796,8 @@ impl Journal {
             .resources
             .iter()
             .filter(|resource| is_path(resource))
-            .map(|resource| resource.name.clone());
+            .map(|resource| resource.name.clone())
+            .chain(done.resources.iter().filter_map(invocation_link));
         let may_change_more =
             done.ran_command || done.resources.iter().any(|resource| resource.absent);
         let earlier_paths = self.path_fingerprints.keys().filter(|_| may_change_more).cloned();

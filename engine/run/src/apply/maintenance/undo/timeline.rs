@@ -272,6 +272,7 @@ pub(super) fn select_runs(
                     "`engine history` lists the projects; to select one, pass its playbook or `--project NAME`",
                 )]);
             };
+            require_no_later_resumption(&runs, last)?;
             // Reverting a finished undo is the job of `--to`.
             let runs_to_revert =
                 runs.iter().skip(last).filter(|(_, run)| !run.is_undo || run.is_unfinished_undo);
@@ -295,6 +296,23 @@ pub(super) fn select_runs(
             }
         },
     }
+}
+
+/// Fails if an earlier run was resumed on the same hosts after the run at position `last`. That is
+/// typically a repair, and reverting it alone would break its host again.
+fn require_no_later_resumption(
+    runs: &IndexMap<&str, MergedRun<'_>>,
+    last: usize,
+) -> Result<(), Vec<Diagnostic>> {
+    let Some((last_id, last_run)) = runs.get_index(last) else { return Ok(()) };
+    let is_later = |id: &&str| id.split('-').next() > last_id.split('-').next();
+    let resumed = runs.iter().take(last).find(|(_, run)| {
+        run.resumed_by.iter().any(is_later) && !run.hosts.is_disjoint(&last_run.hosts)
+    });
+    let Some((id, _)) = resumed else { return Ok(()) };
+    let error = Diagnostic::input(format!("the run {id} was resumed after the run {last_id}"))
+        .note("neither can be undone alone; nothing was changed");
+    Err(vec![error.hint("to undo both, pass the run before them in `engine history` to `--to`")])
 }
 
 /// Returns the positions of the runs that have this ID or start time.

@@ -155,7 +155,7 @@ fn outage_warning(objection: String) -> String {
     )
 }
 
-/// A playbook can also order its restarts with loops or separate plays, which leave no waves.
+/// A playbook can also order its restarts with conditions or separate plays, which leave no waves.
 fn simultaneous_restart_warnings(wave: &[HostUndo<'_>], health: &Health<'_>) -> Vec<String> {
     let mut hosts_by_service: IndexMap<&str, Vec<String>> = IndexMap::new();
     for host in wave.iter().filter(|host| host.has_changed_service) {
@@ -188,7 +188,7 @@ impl HostUndo<'_> {
     fn hold_back(mut self, reason: &str) {
         let (run, host, name) = (self.run, &self.history.host, "check the other hosts");
         let task = recorded_task_info(name, "undo", "undo", name, false);
-        let hint = "repair that host or exclude it with `--limit`, and run `engine undo` again";
+        let hint = "repair that host, and run `engine undo` again; excluding it with `--limit` can cost a cluster its quorum";
         let result = TaskResult {
             hint: Some(hint.to_owned()),
             ..TaskResult::without_changes(Status::Failed, Some(reason.to_owned()))

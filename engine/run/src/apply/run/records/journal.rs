@@ -30,8 +30,18 @@ pub(crate) struct HostJournal {
     pub(crate) is_past_resume_point: bool,
     /// True if the resumed run is known to have reached the host.
     was_reached: bool,
+    pub(crate) wave_marker: Option<WaveMarker>,
     /// The finished steps of the current task.
     pub(crate) finished_steps: Vec<FinishedStep>,
+}
+
+/// The journal entry that would mark a host's current wave as abandoned, and where it belongs.
+#[derive(Clone)]
+pub(crate) struct WaveMarker {
+    /// The start of the batch.
+    pub(crate) batch: u64,
+    pub(crate) target: Target,
+    pub(crate) step: Box<JournalStep>,
 }
 
 /// A finished step, with the connection and user that it ran as.
