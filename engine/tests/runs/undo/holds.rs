@@ -104,3 +104,25 @@ fn an_edited_file_keeps_the_new_paths_that_it_names() {
         .map(|name| project.path(name).exists());
     assert_eq!(exists, [true, true, false, false]);
 }
+
+#[test]
+fn a_removed_directory_is_not_merged_into_a_new_one() {
+    let wipe = "{file: {path: '{{ root }}/data', state: absent}}";
+    let recreate = "{file: {path: '{{ root }}/data/wal', state: directory}}";
+    for (tasks, new_file) in [(&[wipe][..], "a/data/db"), (&[wipe, recreate], "a/data/wal/2")] {
+        let project = project();
+        for name in ["a/data/db", "a/data/wal/1", "b/data/db", "b/data/wal/1"] {
+            project.write(name, "old");
+        }
+        write_playbook(&project, "", tasks);
+        project.run(0, APPLY);
+        project.write(new_file, "new");
+        assert!(partial_undo(&project).contains("a/data has other files now"));
+        assert!(!project.path("a/data/wal/1").exists());
+        assert_eq!([project.lines(new_file), project.lines("b/data/wal/1")], [["new"], ["old"]]);
+
+        std::fs::remove_file(project.path(new_file)).unwrap();
+        project.run(0, UNDO);
+        assert_eq!([project.lines("a/data/db"), project.lines("a/data/wal/1")], [["old"]; 2]);
+    }
+}

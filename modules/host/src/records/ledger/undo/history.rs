@@ -29,6 +29,8 @@ pub(super) struct History {
     new_paths: HashSet<String>,
     /// The files that the runs have changed, and then returned to their previous content.
     unchanged_files: HashSet<String>,
+    /// The paths that existed before the runs and were removed, even if they were created again.
+    pub(super) removed_paths: HashSet<PathBuf>,
     pub(super) unrecorded_paths: Vec<UnrecordedPath>,
     /// True if a log is incomplete.
     pub(super) is_damaged: bool,
@@ -260,6 +262,11 @@ impl History {
                 && resource_history.original_state().is_none()
             {
                 self.new_paths.insert(path.to_owned());
+            }
+            if resource_history.transitions.iter().any(|transition| transition.was_absent)
+                && resource_history.original_state().is_some()
+            {
+                self.removed_paths.extend(resource.id.path());
             }
             let has_content = resource_history.has_field(CONTENT_FIELD);
             resource_history.transitions.retain_mut(|transition| {

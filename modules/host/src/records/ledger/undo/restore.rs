@@ -7,6 +7,7 @@ mod other_owners;
 mod packages;
 mod paths;
 mod references;
+mod reused_trees;
 mod services;
 mod settings;
 

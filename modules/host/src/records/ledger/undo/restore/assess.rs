@@ -1,7 +1,7 @@
 //! Finds out what reverting each resource would do, without changing anything.
 
 use super::references::NewPaths;
-use super::{Obstacle, Restorer};
+use super::{Obstacle, Restorer, reused_trees};
 use crate::records::ledger::model::{Ledger, to_path};
 use crate::records::ledger::owners::OtherOwners;
 use crate::records::ledger::removal_check::{is_last_copy, needed_by, package_that_needs};
@@ -86,6 +86,7 @@ impl Restorer<'_> {
             }
             items.push((resource.clone(), item));
         }
+        reused_trees::hold(history, &mut items);
         for unrecorded in &history.unrecorded_paths {
             let resource = Resource::new(Kind::File, unrecorded.label.clone());
             let was_removed = !to_path(&unrecorded.label).is_dir();
