@@ -357,3 +357,14 @@ fn a_saved_plan_is_resumed() {
         "once\nmade\nxbroken\nmended\ntried\ntried\nbuilt\nreloaded\n"
     );
 }
+
+#[test]
+fn a_saved_plan_is_resumed_within_its_handlers() {
+    let flush = "    - meta: flush_handlers\n  handlers:";
+    let site = Site::new(&HANDLERS_PLAYBOOK.replace("  handlers:", flush));
+    site.engine(0, &["plan", "--out", "plan.json"]);
+    site.engine(3, &["apply", "plan.json"]);
+    site.write("open", "");
+    site.engine(0, &["apply", "--resume", "plan.json"]);
+    assert_eq!(site.read("out/a.log"), "first\nsecond\n");
+}

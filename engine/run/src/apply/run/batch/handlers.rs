@@ -26,6 +26,14 @@ impl Batch {
         if run.mode.is_apply() && run.options.records_pending_handlers && !is_replayed {
             Box::pin(run.remotes.mark_own_handlers_run(host, &self.instance.name, &names, resumed))
                 .await;
+        } else if resumed.is_some() && !is_replayed {
+            // A plan clears no record, and must not plan the handler again at the next flush.
+            for leftover in run.remotes.leftover_handlers(host, &self.instance.name) {
+                let pending = &leftover.pending;
+                if resumed == Some(pending.run.as_str()) && names.contains(&pending.handler) {
+                    run.remotes.take_over_handler(pending);
+                }
+            }
         }
     }
 
