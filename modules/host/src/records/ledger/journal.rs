@@ -42,6 +42,7 @@ const MAX_RESPONSE_BYTES: usize = 4 << 20;
 const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
 /// A journal is created under this name, followed by the agent's process ID.
 const TEMPORARY_PREFIX: &str = ".new-";
+const INVOCATION_LINK_PREFIX: &str = "/run/systemd/units/invocation:";
 
 /// A journal entry.
 #[derive(Debug, Serialize, Deserialize)]
@@ -253,11 +254,11 @@ fn is_path(resource: &Resource) -> bool {
     Kind::of(&resource.kind).is_path()
 }
 
-/// Returns the link that systemd keeps while a system unit is running. Reading it after each command
+/// Returns the link that systemd keeps while a system unit is running. Reading it after each change
 /// is much cheaper than calling `systemctl`.
 fn invocation_link(resource: &Resource) -> Option<String> {
     (Kind::of(&resource.kind) == Kind::Unit)
-        .then(|| format!("/run/systemd/units/invocation:{}", resource.name))
+        .then(|| format!("{INVOCATION_LINK_PREFIX}{}", resource.name))
 }
 
 impl RunJournals {
@@ -801,8 +802,18 @@ impl Journal {
         let may_change_more =
             done.ran_command || done.resources.iter().any(|resource| resource.absent);
         let earlier_paths = self.path_fingerprints.keys().filter(|_| may_change_more).cloned();
-        let fingerprints =
-            step_paths.chain(earlier_paths).map(|path| (path.clone(), path_fingerprint(&path)));
+        // A package or another unit can start a unit too.
+        let unit_links = self
+            .path_fingerprints
+            .range(INVOCATION_LINK_PREFIX.to_owned()..)
+            .map(|(path, _)| path.clone())
+            .take_while(|path| {
+                done.changed && !may_change_more && path.starts_with(INVOCATION_LINK_PREFIX)
+            });
+        let fingerprints = step_paths
+            .chain(earlier_paths)
+            .chain(unit_links)
+            .map(|path| (path.clone(), path_fingerprint(&path)));
         let changed_fingerprints: Vec<(String, String)> = fingerprints
             .filter(|(path, fingerprint)| self.path_fingerprints.get(path) != Some(fingerprint))
             .collect();
