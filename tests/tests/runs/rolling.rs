@@ -93,6 +93,9 @@ fn resume_and_undo_restart_no_member_while_another_is_down() {
     cluster.hosts.sh(2, "systemctl stop etcd");
     cluster.run(3, "undo");
     assert_eq!(cluster.log_levels(), ["error", "info", ""]);
+
+    cluster.run(0, "apply --limit node-2");
+    assert!(cluster.run(0, "undo --check").contains("the undo stops etcd.service"));
 }
 
 #[test]

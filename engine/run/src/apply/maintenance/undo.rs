@@ -407,6 +407,16 @@ impl<'a> HostUndo<'a> {
             self.undo.access_warnings.add(&history.host, text);
         }
         for change in &result.changes {
+            let stops_service = change
+                .fields
+                .iter()
+                .any(|field| field.name == "state" && field.after.as_str() == Some("stopped"));
+            if stops_service && self.is_rolling() && !run.mode.is_apply() {
+                run.warn(Diagnostic::input(format!(
+                    "the undo stops {} on the hosts on which it was down before the apply; a cluster may lose its quorum",
+                    change.name
+                )));
+            }
             self.has_changed_service |= matches!(
                 ResourceKind::of(&change.kind),
                 ResourceKind::Unit | ResourceKind::Service

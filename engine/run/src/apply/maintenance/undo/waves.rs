@@ -174,7 +174,7 @@ fn simultaneous_restart_warnings(wave: &[HostUndo<'_>], health: &Health<'_>) -> 
 }
 
 impl HostUndo<'_> {
-    fn is_rolling(&self) -> bool {
+    pub(super) fn is_rolling(&self) -> bool {
         !self.rollout.waves.is_empty()
     }
 
