@@ -228,7 +228,11 @@ async fn run_selected(
         let (batch_hosts, failed_earlier): (Vec<String>, Vec<String>) =
             batch_hosts.into_iter().partition(is_active);
         // A host that no longer matches the saved plan may be down, or be the canary that has failed.
-        let is_stale = |host: &&String| run.progress.exit_reason(host) == Some(HostExit::Stale);
+        // One that has joined the inventory since was never part of the reviewed update.
+        let is_stale = |host: &&String| {
+            run.progress.exit_reason(host) == Some(HostExit::Stale)
+                && run.rules.reviewed_plan.get().is_some_and(|plan| plan.has_host(host))
+        };
         let stale_count =
             failed_earlier.iter().filter(|_| batch_count > 1).filter(is_stale).count();
         let ends_update = |failed_count: usize| {
