@@ -193,3 +193,19 @@ fn a_host_that_no_longer_matches_the_plan_fails_its_wave() {
         assert_eq!(project.lines("log").concat(), restarted, "{keywords}");
     }
 }
+
+#[test]
+fn a_hidden_change_is_never_repeated_without_the_one_that_followed_it() {
+    let clean = "{command: rm -f a.conf, changed_when: false, register: r, failed_when: r.rc > 1}";
+    for write in [
+        CONFIGURE,
+        "{copy: {dest: a.conf, content: new}, changed_when: false}",
+        "{shell: echo new >a.conf, changed_when: false, ignore_errors: true}",
+    ] {
+        let project = project("serial: 1", &[clean, write, RESTART], "a");
+        project.run(3, &format!("{APPLY} --limit a"));
+        rename(&project, "broken-a", "repaired");
+        project.run(0, &format!("{RESUME} --limit a"));
+        assert_eq!(project.lines("a.conf"), ["new"], "{write}");
+    }
+}

@@ -203,7 +203,10 @@ impl Check {
             let is_registered = task.step.task().is_some_and(|task| task.register.is_some());
             let is_asserted = Some(index) <= last_assertion && (is_registered || !is_query);
             let can_stop_host = is_asserted || is_query && !task.ignores_failure;
-            if !can_stop_host || task.needs_serial && !batch.has_serial() {
+            // One hidden change may complete another, so they are repeated together.
+            let may_complete_change =
+                task.kind == CheckKind::PossibleQuery && self.later_impact == Impact::None;
+            if !(can_stop_host || may_complete_change) || task.needs_serial && !batch.has_serial() {
                 continue;
             }
             if !is_query && new_values.is_empty() {

@@ -56,10 +56,10 @@ fn query_kind(ctx: &TaskContext<'_>, module: &str, calls: &CallEffects) -> Optio
         return None;
     }
     let runs_in_plans = is_false(ctx.inherited.innermost_keyword("check_mode"));
-    if is_retried(ctx) || has_condition || runs_in_plans {
+    if is_retried(ctx) || runs_in_plans {
         return Some(CheckKind::Query);
     }
-    (!has_http_write).then_some(CheckKind::PossibleQuery)
+    (!has_http_write || has_condition).then_some(CheckKind::PossibleQuery)
 }
 
 /// In a resumed apply, records a finished task as part of a check, or as a change that followed the
@@ -79,9 +79,13 @@ pub(super) fn record_task(ctx: &TaskContext<'_>, step: &Arc<Step>, outcome: &Tas
         _ => None,
     };
     let Some(kind) = kind else {
-        if outcome.is_replayed && (calls.has_http_write || !ctx.changes_nothing()) {
+        if outcome.is_replayed
+            && (calls.has_http_write || !modules::registry::is_read_only(step.module()))
+        {
             let impact = match outcome.changed {
-                Changed::No if !calls.has_http_write => Impact::None,
+                Changed::No if !calls.has_http_write && ctx.task.changed_when.is_none() => {
+                    Impact::None
+                }
                 _ if calls.causes_downtime => Impact::Downtime,
                 _ => Impact::Change,
             };
