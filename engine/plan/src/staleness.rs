@@ -1,8 +1,10 @@
 //! Explains what has changed since a plan was created: which lines of a file, and why a host
 //! differs.
 
-use super::{Plan, PlannedResult};
+use super::{Plan, PlannedChange, PlannedResult};
 use crate::event::Status;
+use protocol::model::kind::Kind;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use similar::{ChangeTag, TextDiff};
 use std::collections::BTreeMap;
 
@@ -171,6 +173,20 @@ pub fn host_mismatch_reason(
         (_, _, Some(_), None) => Some("could not be reached when the plan was made".to_owned()),
         _ => None,
     }
+}
+
+/// Returns true if a plan has found a host unreachable, failing, or with a service that is down.
+pub fn is_unhealthy(plan: &Plan, host: &str) -> bool {
+    let is_down = |change: &PlannedChange| {
+        let state = change.fields.iter().find(|field| field.name == "state");
+        matches!(
+            Kind::of(&change.kind),
+            Kind::Unit | Kind::Service | Kind::Container | Kind::PodmanContainer
+        ) && state.and_then(|state| state.before.as_str()).is_some_and(|state| {
+            !matches!(state, "active" | "running" | "started" | UNKNOWN_PLACEHOLDER)
+        })
+    };
+    plan.host_results(host).any(|(_, row)| row.failed || row.changes.iter().any(is_down))
 }
 
 #[cfg(test)]

@@ -372,6 +372,10 @@ pub(super) fn load_and_validate(
                 "no longer matches the plan; nothing is changed there",
             ),
         }
+        // An interrupted apply may have left the host halfway through its update.
+        if saved_hosts.contains(host) && (resumes || staleness::is_unhealthy(&plan, host)) {
+            session.add_unhealthy_host(host);
+        }
         stale_hosts.push(host.to_string());
     }
     session.set_saved_plan(reviewed);

@@ -181,16 +181,23 @@ fn a_wave_is_not_resumed_after_its_cleanup() {
 }
 
 #[test]
-fn a_host_that_no_longer_matches_the_plan_fails_its_wave() {
-    for (keywords, restarted) in
-        [("serial: 1", ""), ("serial: 2, max_fail_percentage: 0", ""), ("serial: 2", "bc")]
-    {
+fn a_host_that_a_saved_plan_skips_fails_its_wave_if_it_is_unhealthy() {
+    let check =
+        "{stat: {path: 'down-{{ inventory_hostname }}'}, register: r, failed_when: r.stat.exists}";
+    for (keywords, new_file, restarted) in [
+        ("serial: 1", "a.conf", "bc"),
+        ("serial: 1", "down-a", ""),
+        ("serial: 2, max_fail_percentage: 0", "down-a", ""),
+        ("serial: 2", "down-a", "bc"),
+    ] {
         let project = project(keywords, &[CONFIGURE, RESTART], "nobody");
+        let first_play = format!("- {{hosts: all, gather_facts: false, tasks: [{check}]}}\n");
+        project.write("site.yaml", first_play + &project.lines("site.yaml").concat());
         project.write("hosts", "a\nb\nc\n[all:vars]\nansible_connection=local\n");
         project.run(0, "plan -i hosts --out plan.json");
-        project.write("a.conf", "by hand");
+        project.write(new_file, "by hand");
         project.run(5, "apply plan.json");
-        assert_eq!(project.lines("log").concat(), restarted, "{keywords}");
+        assert_eq!(project.lines("log").concat(), restarted, "{keywords}, {new_file}");
     }
 }
 

@@ -183,3 +183,22 @@ fn a_repair_within_a_resumed_run_is_not_undone_alone() {
     assert!(cluster.run(1, "undo").contains("neither can be undone alone"));
     assert_eq!(cluster.log_levels(), ["warn"; 3]);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_saved_plan_does_not_continue_past_a_dead_member() {
+    let cluster = Cluster::start();
+    cluster.write(
+        "site.yaml",
+        "- {hosts: etcd, become: true, serial: 1, vars: {log_level: warn}, tasks: [
+              {service: {name: etcd, state: started}},
+              {template: {src: etcd.j2, dest: /etc/default/etcd}},
+              {service: {name: etcd, state: restarted}}]}",
+    );
+    let path = cluster.directory.path();
+    let engine = |command: &str| Program::engine(command.split(' '), path, path).run();
+    engine("plan -i hosts.yaml -i etcd.ini --out plan.json").expect_exit(0);
+    cluster.hosts.sh(0, "systemctl stop etcd");
+    engine("apply --yes plan.json").expect_exit(5);
+    assert_eq!(cluster.log_levels(), ["", "info", "info"]);
+}

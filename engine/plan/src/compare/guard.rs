@@ -442,12 +442,6 @@ impl Guard {
         }
     }
 
-    /// Returns true if a play of the plan has this host.
-    #[doc(hidden)]
-    pub fn has_host(&self, host: &str) -> bool {
-        self.saved.plays.iter().flat_map(|play| &play.hosts).any(|name| name == host)
-    }
-
     /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by
     /// play and source position.
     fn planned_rows<'a>(

@@ -227,23 +227,18 @@ async fn run_selected(
         let size = batch_hosts.len();
         let (batch_hosts, failed_earlier): (Vec<String>, Vec<String>) =
             batch_hosts.into_iter().partition(is_active);
-        // A host that no longer matches the saved plan may be down, or be the canary that has failed.
-        // One that has joined the inventory since was never part of the reviewed update.
-        let is_stale = |host: &&String| {
-            run.progress.exit_reason(host) == Some(HostExit::Stale)
-                && run.rules.reviewed_plan.get().is_some_and(|plan| plan.has_host(host))
-        };
-        let stale_count =
-            failed_earlier.iter().filter(|_| batch_count > 1).filter(is_stale).count();
+        let is_unhealthy =
+            |host: &&String| batch_count > 1 && run.options.unhealthy_hosts.contains(*host);
+        let unhealthy_count = failed_earlier.iter().filter(is_unhealthy).count();
         let ends_update = |failed_count: usize| {
-            let count = failed_count + stale_count;
+            let count = failed_count + unhealthy_count;
             let percentage = count as f64 * 100.0 / size as f64;
-            stale_count > 0
+            unhealthy_count > 0
                 && (count == size || max_failed_percent.is_some_and(|max| percentage > max))
         };
         if ends_update(0) && !run.is_stopped() {
             run.warn(Diagnostic::input(format!(
-                "the run stops at wave {} of `{name}`: hosts that no longer match the plan count as failed",
+                "the run stops at wave {} of `{name}`: a host that no longer matches the plan may be out of service",
                 number + 1
             )));
             run.stop();

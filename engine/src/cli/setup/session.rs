@@ -297,6 +297,11 @@ impl Session {
         self.run_options.saved_plan = Some(plan);
     }
 
+    /// Makes a host that the saved plan skips count as failed in its wave.
+    pub(crate) fn add_unhealthy_host(&mut self, host: &str) {
+        self.run_options.unhealthy_hosts.insert(host.to_owned());
+    }
+
     /// Sets how many seconds a run waits for a host that another run has locked.
     pub(crate) fn set_lock_timeout(&mut self, seconds: u64) {
         self.run_options.lock_timeout = std::time::Duration::from_secs(seconds);

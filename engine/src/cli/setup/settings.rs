@@ -109,6 +109,7 @@ pub(super) fn resolve_run_options(
         targets: Vec::new(),
         prune: None,
         prunes_after_plays: false,
+        unhealthy_hosts: Default::default(),
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(DEFAULT_LOCK_TIMEOUT_SECONDS),
         is_whole_project: hosts.limit.is_none()

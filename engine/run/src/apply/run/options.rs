@@ -75,6 +75,9 @@ pub struct RunOptions {
     pub prunes_after_plays: bool,
     /// `--resume`: if true, resume the project's last interrupted run.
     pub resumes: bool,
+    /// The hosts that a saved plan skips although they may be out of service. Each counts as failed
+    /// in its wave of a rolling update.
+    pub unhealthy_hosts: std::collections::HashSet<String>,
     /// How long the run waits for a host that another run has locked.
     pub lock_timeout: std::time::Duration,
     /// True if the run covers the whole project: no limit, no tags.
