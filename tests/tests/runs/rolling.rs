@@ -176,10 +176,11 @@ fn a_repair_within_a_resumed_run_is_not_undone_alone() {
     );
     cluster.run(3, "apply -e log_level=warn");
     cluster.write("etcd.j2", &template);
-    cluster.run(0, "apply -e log_level=warn --limit node-1");
-    // Run IDs have whole seconds.
-    std::thread::sleep(std::time::Duration::from_secs(1));
-    cluster.run(0, "apply -e log_level=warn --resume");
+    for option in ["--limit node-1", "--resume"] {
+        // Runs are ordered by their IDs, which have whole seconds.
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        cluster.run(0, &format!("apply -e log_level=warn {option}"));
+    }
     assert!(cluster.run(1, "undo").contains("neither can be undone alone"));
     assert_eq!(cluster.log_levels(), ["warn"; 3]);
 }
