@@ -1,7 +1,11 @@
 //! What an undo leaves alone, because reverting it would lose data or break something.
 
 use super::{APPLY, UNDO, conf_contents, conf_task, project, write_playbook};
+use crate::support::launcher;
 use crate::support::project::Project;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 const SMALL_STORE: [(&str, &str); 1] = [("ENGINE_UNDO_MEGABYTES", "1")];
 
@@ -125,4 +129,25 @@ fn a_removed_directory_is_not_merged_into_a_new_one() {
         project.run(0, UNDO);
         assert_eq!([project.lines("a/data/db"), project.lines("a/data/wal/1")], [["old"]; 2]);
     }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_removed_directory_is_not_merged_into_one_that_cannot_be_listed() {
+    let project = project();
+    project.write("a/data/1", "old");
+    write_playbook(&project, "", &["{file: {path: '{{ root }}/data', state: absent}}"]);
+    project.run(0, APPLY);
+    project.write("a/data/2", "new");
+    std::fs::set_permissions(project.path("a/data"), Permissions::from_mode(0o300)).unwrap();
+    let root = project.path("");
+    let mut undo = launcher::isolate(Command::new("setpriv"), &root, &root, project.path(".state"));
+    undo.args([
+        "--inh-caps=-all",
+        "--bounding-set=-dac_override,-dac_read_search",
+        launcher::ENGINE,
+    ]);
+    let output = launcher::run(undo.args(UNDO.split(' ')), 2);
+    assert!(output.contains("a/data for other files: Permission denied"), "{output}");
+    assert!(!project.path("a/data/1").exists());
 }

@@ -31,3 +31,20 @@ fn waves_are_reverted_from_last_to_first() {
         assert_eq!(conf_contents(&project), ["new"; 2]);
     }
 }
+
+#[test]
+fn a_large_wave_is_reverted_completely() {
+    let project = project();
+    let names: Vec<String> = (0..40).map(|number| format!("h{number}")).collect();
+    project.write("hosts", HOSTS.replace("a\nb", &names.join("\n")));
+    for name in &names {
+        project.write(&format!("{name}/conf"), name);
+    }
+    let contents =
+        || names.iter().flat_map(|name| project.lines(&format!("{name}/conf"))).collect::<Vec<_>>();
+    write_playbook(&project, "serial: [1, 100%]", &[&conf_task("new")]);
+    project.run(0, APPLY);
+    assert_eq!(contents(), ["new"; 40]);
+    assert_eq!(started_waves(&project.run(0, UNDO))[1..], ["h0"]);
+    assert_eq!(contents(), names);
+}
