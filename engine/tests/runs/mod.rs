@@ -25,6 +25,7 @@ mod prune_selection;
 mod prune_skipped;
 mod python_library;
 mod python_plugins;
+mod reconnections;
 mod schedule;
 mod stored_secrets;
 mod undo;

@@ -307,11 +307,14 @@ pub struct Completion {
     /// Why no undo data was kept, although the request asked for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo_failure: Option<String>,
+    /// True if only the agent's memory has what the request has declared, so a reboot would lose it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unjournalled: bool,
 }
 
 impl From<Response> for Completion {
     fn from(response: Response) -> Completion {
-        Completion { response, answer: None, undo_failure: None }
+        Completion { response, answer: None, undo_failure: None, is_unjournalled: false }
     }
 }
 

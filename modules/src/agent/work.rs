@@ -40,6 +40,9 @@ pub(super) struct RunRecords {
     /// The secrets in the arguments of the current request.
     #[serde(skip)]
     secrets: TaskSecrets,
+    /// Why the current request could not be journalled.
+    #[serde(skip)]
+    journal_error: Option<String>,
 }
 
 /// Plans a task, and applies a live request only if it touches one of the targeted resources
@@ -138,11 +141,18 @@ pub(super) fn handle_request(
     } else {
         // Check mode and drift checks produce no plan to review.
         let is_for_review = matches!(request.mode, Mode::Plan { .. });
+        let lacks_step = request.is_live() && request.record.is_some() && request.step.is_none();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         if is_for_review {
             removal_size::add_file_counts(&mut response.changes);
         }
-        response.into()
+        let is_unjournalled = lacks_step || records.journal_error.is_some();
+        if let Some(why) = records.journal_error.take() {
+            response
+                .warnings
+                .push(format!("if this run is interrupted, it cannot be resumed: {why}"));
+        }
+        Completion { is_unjournalled, ..response.into() }
     };
     host.lift_restriction();
     end_undo_recording(host, &mut completion);
@@ -195,6 +205,9 @@ fn run_or_resume(
             return Response { id, earlier, ..Response::default() };
         }
         Some(finished) if is_reusable => {
+            if live || step.asks {
+                records.journal_error = records.journal.record_reached(&step).err();
+            }
             records
                 .journal
                 .declaration(&step)
@@ -218,21 +231,16 @@ fn run_or_resume(
     };
     records.start_entry =
         if live && !is_read_only { records.journal.prepare_start_entry(&step) } else { None };
-    let (mut response, effects) =
-        execute_with_rollback_timer(find, host, request, timeout, records);
+    let (response, effects) = execute_with_rollback_timer(find, host, request, timeout, records);
     let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
     // A step that failed because the agent is exiting is not finished.
     let was_interrupted =
         matches!(response.status, Status::Failed(_)) && host.children().is_shutting_down();
     let is_refused = matches!(response.status, Status::Refused);
     records.journal.mark_next_as_probe(is_probe);
-    let journal_result = if live && !was_interrupted && !is_refused {
-        records.journal.write(&step, &response, effects, had_begun, is_first_completion)
-    } else {
-        Ok(())
-    };
-    if let Err(why) = journal_result {
-        response.warnings.push(format!("if this run is interrupted, it cannot be resumed: {why}"));
+    if live && !was_interrupted && !is_refused {
+        records.journal_error =
+            records.journal.write(&step, &response, effects, had_begun, is_first_completion).err();
     }
     Response { earlier, ..response }
 }

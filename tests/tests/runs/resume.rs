@@ -203,3 +203,32 @@ fn a_machine_with_the_same_key_repeats_no_command_with_secrets() {
     assert!(apply("second").arg("--resume").status().unwrap().success());
     assert_eq!(hosts.sh(0, "cat /srv/log"), "once\nlast\n");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_reboot_in_a_resumed_run_loses_no_users_progress() {
+    let hosts = Hosts::for_test(2, &[]);
+    let playbook = "
+- hosts: all
+  tasks:
+    - {copy: {dest: /home/ubuntu/kept, content: login}}
+    - {copy: {dest: /srv/kept, content: root}, become: true}
+    - {shell: echo login >>/home/ubuntu/log}
+    - {shell: echo root >>/srv/log, become: true}
+    - {assert: {that: stage | int > 0}}
+    - {reboot: , become: true}
+    - {command: 'test {{ stage }} = 2', when: inventory_hostname == 'node-1'}
+";
+    let directory = directory(&hosts.inventory("ubuntu"), playbook);
+    for (code, options) in [(3, "stage=0"), (3, "stage=1 --resume"), (0, "stage=2 --resume")] {
+        let line = format!("apply --yes --prune -i hosts.yaml -e {options}");
+        Program::engine(line.split(' '), directory.path(), directory.path())
+            .run()
+            .expect_exit(code);
+        for host in 0..2 {
+            let files =
+                hosts.sh(host, "grep -h . /home/ubuntu/kept /srv/kept /home/ubuntu/log /srv/log");
+            assert_eq!(files.trim(), "login\nroot\nlogin\nroot", "{options}");
+        }
+    }
+}

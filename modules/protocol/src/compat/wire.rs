@@ -248,7 +248,7 @@ pub fn job_request(request: Request) -> messages::Request {
 }
 
 /// Converts a result, adding its answer and its undo failure as reserved return values.
-pub fn response(Completion { mut response, answer, undo_failure }: Completion) -> Response {
+pub fn response(Completion { mut response, answer, undo_failure, .. }: Completion) -> Response {
     response.returns.extend(answer.map(|answer| (ANSWER_RETURN.into(), to_value(&answer))));
     response.returns.extend(undo_failure.map(|why| (UNDO_FAILURE_RETURN.into(), why.into())));
     response

@@ -462,7 +462,7 @@ impl<'a> HostUndo<'a> {
         &mut self,
         task: &TaskInfo,
         login: &'a Login,
-        Completion { mut response, answer, undo_failure }: Completion,
+        Completion { mut response, answer, undo_failure, .. }: Completion,
     ) -> TaskResult {
         let (run, host) = (self.run, &self.history.host);
         // If there is no answer, the request has failed and its status says why.

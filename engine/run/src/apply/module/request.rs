@@ -313,9 +313,10 @@ pub(crate) async fn send_with_journal_step(
         }
         Err(error) => error.kind != Kind::Unknown,
     };
+    let may_be_lost = result.as_ref().is_ok_and(|completion| completion.is_unjournalled);
     // The delegate may be the same machine. Its ledger then contains the task although the host's
     // own agent did not run it.
-    if may_declare && (has_failed || !is_recorded || is_delegated) {
+    if may_declare && (has_failed || !is_recorded || may_be_lost || is_delegated) {
         ctx.record_unevaluated();
     }
     let Completion { mut response, undo_failure, .. } = result?;

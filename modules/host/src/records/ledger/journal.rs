@@ -7,6 +7,7 @@
 //! run starts on this host.
 
 pub(crate) mod encryption;
+mod entries;
 mod secret_results;
 
 use super::generations::RunOutcome;
@@ -16,12 +17,11 @@ use crate::state_files::journal_files::DONE_SUFFIX;
 pub use crate::state_files::journal_files::PendingJournalEntry;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use crate::state_files::{run_lock, store};
-use encryption::RecordKeys;
 pub use encryption::load_or_create_key;
-use protocol::change::Action;
+use entries::{FinishedStep, JournalEntry};
 use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
 use protocol::messages;
-use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity, Status};
+use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity};
 use protocol::model::kind::Kind;
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
@@ -36,90 +36,11 @@ use std::path::{Path, PathBuf};
 #[doc(hidden)]
 pub use crate::compat::ledger_journal::*;
 
-/// Larger responses are not journalled, so such a step runs again on resume.
-const MAX_RESPONSE_BYTES: usize = 4 << 20;
 /// Root's journal directory. Other users can list it, but cannot read the files.
 const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
 /// A journal is created under this name, followed by the agent's process ID.
 const TEMPORARY_PREFIX: &str = ".new-";
 const INVOCATION_LINK_PREFIX: &str = "/run/systemd/units/invocation:";
-
-/// A journal entry.
-#[derive(Debug, Serialize, Deserialize)]
-enum JournalEntry {
-    /// A run starts or resumes. Includes the host's boot ID.
-    #[serde(rename = "Begun")]
-    RunStarted(RunIdentity, String),
-    /// A step is about to make a change.
-    #[serde(rename = "Began")]
-    StepStarted(String),
-    /// A step has finished.
-    #[serde(rename = "Done")]
-    StepFinished(Box<FinishedStep>),
-    /// A step failed, or its task did not accept its result as a success, and the run continued
-    /// anyway.
-    #[serde(rename = "Stands")]
-    FailureFinal(String),
-    /// The current fingerprints of paths that have changed since this run last recorded them.
-    #[serde(rename = "Left")]
-    PathFingerprints(Vec<(String, String)>),
-    /// The resumed run diverges from the interrupted one. Only these earlier steps remain valid.
-    #[serde(rename = "Only")]
-    RetainSteps(Vec<String>),
-    /// All preceding entries are recorded in the ledger.
-    Closed,
-}
-
-/// A finished step.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-struct FinishedStep {
-    id: String,
-    /// The response as a protocol frame, encrypted if it is secret.
-    #[serde(with = "messages::bytes")]
-    #[serde(rename = "answer")]
-    response_frame: Vec<u8>,
-    /// True if `answer` is encrypted.
-    #[serde(rename = "sealed")]
-    is_encrypted: bool,
-    /// True if secrets were removed from `answer`, for lack of a key.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_redacted: bool,
-    failed: bool,
-    changed: bool,
-    /// True if the step ran a command, whose effects are unpredictable.
-    #[serde(rename = "ran")]
-    ran_command: bool,
-    resources: Vec<Resource>,
-    /// The step's ledger record, in journals of earlier releases.
-    #[serde(rename = "seen")]
-    legacy_record: Option<ExecutedTask>,
-    /// The step's ledger record.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    declaration: Option<Declaration>,
-    /// The inventory host. Journals of earlier releases have it in `seen`.
-    #[serde(default)]
-    host: Option<String>,
-    /// True for the result of a probe, which the run may never have used. Reading a later entry
-    /// that is not a probe resets it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_unconfirmed: bool,
-    // The remaining fields are derived when a journal is read, and never stored in the file.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(rename = "stands")]
-    is_failure_final: bool,
-    /// True if the step is recorded in the ledger.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(rename = "closed")]
-    is_in_ledger: bool,
-    /// True if the run was resumed after this step.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(rename = "resumed")]
-    precedes_resume: bool,
-    /// True if the resumed run has reached this step.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(rename = "met")]
-    is_reached: bool,
-}
 
 /// The result of a step that finished before its run was interrupted.
 pub struct JournalledResult {
@@ -164,12 +85,16 @@ struct Journal {
     unfinished_steps: HashSet<String>,
     /// The length in bytes of the complete entries.
     length: u64,
+    /// The length of the file, if it ended with a truncated entry when it was read.
+    truncated_length: Option<u64>,
     /// Why the file cannot be read, if it exists but is damaged.
     corruption_reason: Option<String>,
     /// True if a rollback timer has rolled back changes since the run started.
     was_rolled_back: bool,
     /// True if another process of the same run had written to the file when it was read.
     is_continued: bool,
+    /// Like `is_continued`, but also true if that process had only replayed steps.
+    has_earlier_agent: bool,
     #[serde(skip)]
     writer: Option<File>,
     /// True once this process has started writing to the file.
@@ -248,6 +173,10 @@ fn is_abandoned_temporary_file(name: &str) -> bool {
     name.strip_prefix(TEMPORARY_PREFIX)
         .and_then(|pid| Pid::from_raw(pid.parse().ok()?))
         .is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH))
+}
+
+fn write_error(file: &Path, error: &io::Error) -> String {
+    format!("cannot write {}: {}", file.display(), io_error_message(error))
 }
 
 fn is_path(resource: &Resource) -> bool {
@@ -329,7 +258,8 @@ impl RunJournals {
             // Another agent may have recorded the end of this run already.
             let file = entry.path().with_file_name(name.trim_end_matches(DONE_SUFFIX));
             if !belongs_to_run(&name)
-                || !has_siblings && self.journals.get(&file).is_some_and(|log| !log.is_continued)
+                || !has_siblings
+                    && self.journals.get(&file).is_some_and(|log| !log.has_earlier_agent)
             {
                 continue;
             }
@@ -337,8 +267,15 @@ impl RunJournals {
             if log.is_continued {
                 declarations
                     .extend(log.finished_steps.iter().filter_map(FinishedStep::declaration));
-                self.journals.entry(file).or_insert(log);
+            } else if log.has_earlier_agent {
+                let replayed = log.finished_steps.iter().filter(|done| done.is_reached);
+                declarations.extend(
+                    replayed.filter_map(FinishedStep::declaration).map(Declaration::into_unchanged),
+                );
+            } else {
+                continue;
             }
+            self.journals.entry(file).or_insert(log);
         }
         declarations
     }
@@ -367,6 +304,18 @@ impl RunJournals {
     /// Returns a step's journalled result, if it finished before its run was interrupted.
     pub fn journalled_result(&mut self, step: &JournalStep) -> Option<JournalledResult> {
         self.journal_for(step)?.1.journalled_result(step)
+    }
+
+    /// Records that the current run has reached a step of the run that it resumes. Otherwise the
+    /// agent after a reboot would discard the step as obsolete, and prune its resources.
+    ///
+    /// # Errors
+    /// Returns a message if the journal cannot be written.
+    #[doc(hidden)]
+    pub fn record_reached(&mut self, step: &JournalStep) -> Result<(), String> {
+        let Some(run) = self.claim.as_ref().map(|claim| claim.run.clone()) else { return Ok(()) };
+        let Some((file, log)) = self.journal_for(step) else { return Ok(()) };
+        log.record_reached(&file, &step.id, run).map_err(|error| write_error(&file, &error))
     }
 
     /// Returns what a finished step has declared.
@@ -437,7 +386,7 @@ impl RunJournals {
         // Users without a home directory have no journal.
         let Some((file, log)) = self.journal_for(step) else { return Ok(()) };
         let written = log.open(&file, run_identity).and_then(|()| log.append_step(done, diverges));
-        written.map_err(|e| format!("cannot write {}: {}", file.display(), io_error_message(&e)))
+        written.map_err(|error| write_error(&file, &error))
     }
 
     /// Appends a `FailureFinal` entry, which records that the run continued although this step
@@ -478,68 +427,6 @@ impl RunJournals {
     }
 }
 
-impl FinishedStep {
-    /// Builds the journal entry for a finished step; `None` if the response is too large or cannot
-    /// be encrypted.
-    fn of(
-        step: &JournalStep,
-        response: &Response,
-        (resources, seen): StepEffects,
-    ) -> Option<FinishedStep> {
-        let mut stored_response =
-            Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
-        let is_redacted = step.key.is_empty() && secret_results::redact(&mut stored_response);
-        let answer = messages::encode(&stored_response)
-            .ok()
-            .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
-        let is_encrypted = !step.key.is_empty();
-        Some(FinishedStep {
-            id: step.id.clone(),
-            response_frame: if is_encrypted {
-                RecordKeys(step.key.clone()).encrypt(answer)?
-            } else {
-                answer
-            },
-            is_encrypted,
-            is_redacted,
-            failed: matches!(response.status, Status::Failed(_)),
-            changed: !response.changes.is_empty(),
-            ran_command: response.changes.iter().any(|change| change.action == Action::Run),
-            resources,
-            legacy_record: seen.map(ExecutedTask::without_unrecorded_data),
-            declaration: None,
-            host: Some(step.host.clone()),
-            is_unconfirmed: false,
-            is_failure_final: false,
-            is_in_ledger: false,
-            precedes_resume: false,
-            is_reached: false,
-        })
-    }
-
-    /// Returns the step's ledger record, converting it from the old format (`legacy_record`) if
-    /// necessary.
-    fn declaration(&self) -> Option<Declaration> {
-        let legacy = || self.legacy_record.clone().map(version1::declaration_from_version1);
-        let mut declaration = self.declaration.clone().or_else(legacy)?;
-        declaration.task.migrate_role();
-        Some(declaration)
-    }
-
-    /// Decodes the stored response, decrypting it with the step's key if it is secret.
-    fn response(&self, step: &JournalStep) -> Option<Response> {
-        let answer = if self.is_encrypted {
-            // Earlier releases encrypted the response with the step's key itself.
-            RecordKeys(step.key.clone())
-                .decrypt(&self.response_frame)
-                .or_else(|| encryption::decrypt(&step.key, &self.response_frame))?
-        } else {
-            self.response_frame.clone()
-        };
-        messages::read_frame(&mut answer.as_slice()).ok().flatten()
-    }
-}
-
 impl Journal {
     /// Reads a journal up to its last complete entry.
     fn read(file: &Path) -> Journal {
@@ -566,6 +453,7 @@ impl Journal {
                 Err(e) => break Some(e.to_string()),
             }
         };
+        log.truncated_length = Some(bytes.len() as u64).filter(|length| *length > log.length);
         let has_header = log.header.is_some();
         let why = read_error
             .or(parse_error)
@@ -574,14 +462,43 @@ impl Journal {
         log
     }
 
-    /// Marks all steps as reached if the journal was written by `run` itself, rather than by an
-    /// interrupted run.
+    /// Adopts the progress that other agents of `run` have recorded.
     fn continue_if_written_by(mut self, run: Option<&str>) -> Journal {
-        if run.is_some() && self.header.as_ref().map(|(identity, _)| identity.run.as_str()) == run {
-            self.finished_steps.iter_mut().for_each(|done| done.is_reached = true);
-            self.is_continued = true;
+        if run.is_none() {
+            return self;
         }
+        for done in &mut self.finished_steps {
+            done.is_reached = done.reached_by.as_deref() == run;
+        }
+        self.is_continued = self.header.as_ref().map(|(identity, _)| identity.run.as_str()) == run;
+        self.has_earlier_agent =
+            self.is_continued || self.finished_steps.iter().any(|done| done.is_reached);
         self
+    }
+
+    /// Appends a copy of a step with `reached_by`. Unlike `open`, this writes no header, whose boot
+    /// ID would hide a reboot from the steps that are still to be checked.
+    fn record_reached(&mut self, file: &Path, id: &str, run: String) -> io::Result<()> {
+        let is_new = |done: &&FinishedStep| done.id == id && done.reached_by.as_ref() != Some(&run);
+        let Some(done) = self.finished_steps.iter().find(is_new) else { return Ok(()) };
+        let copy = FinishedStep { reached_by: Some(run), is_reached: false, ..done.clone() };
+        let frame = messages::encode(&JournalEntry::StepFinished(Box::new(copy)))?;
+        let path = if file.exists() { file.to_owned() } else { done_path(file) };
+        let mut out = OpenOptions::new().append(true).open(path)?;
+        self.discard_truncated_entry(&out)?;
+        let length = out.metadata()?.len();
+        // Later entries could not follow a partial one.
+        out.write_all(&frame).or_else(|error| out.set_len(length).and(Err(error)))?;
+        self.length += frame.len() as u64;
+        Ok(())
+    }
+
+    /// Removes a truncated last entry, unless another agent has done so and has appended others.
+    fn discard_truncated_entry(&mut self, out: &File) -> io::Result<()> {
+        if self.truncated_length.take() == Some(out.metadata()?.len()) {
+            out.set_len(self.length)?;
+        }
+        Ok(())
     }
 
     /// Returns the index from which all entries are unconfirmed probes.
@@ -606,7 +523,9 @@ impl Journal {
     fn apply_entry(&mut self, entry: JournalEntry) {
         match &entry {
             JournalEntry::StepStarted(id) => self.confirm_probes(id),
-            JournalEntry::StepFinished(done) if !done.is_unconfirmed => {
+            JournalEntry::StepFinished(done)
+                if !done.is_unconfirmed && done.reached_by.is_none() =>
+            {
                 self.confirm_probes(&done.id)
             }
             _ => {}
@@ -618,7 +537,11 @@ impl Journal {
                 self.header = Some((run_identity, boot));
             }
             JournalEntry::StepStarted(id) => drop(self.unfinished_steps.insert(id)),
-            JournalEntry::StepFinished(done) => {
+            JournalEntry::StepFinished(copy) if copy.reached_by.is_some() => finished_steps
+                .filter(|done| done.id == copy.id)
+                .for_each(|done| done.reached_by.clone_from(&copy.reached_by)),
+            JournalEntry::StepFinished(mut done) => {
+                done.reached_by = self.header.as_ref().map(|(identity, _)| identity.run.clone());
                 self.unfinished_steps.remove(&done.id);
                 if !self.ids.insert(done.id.clone()) {
                     self.finished_steps.retain(|other| other.id != done.id);
@@ -748,8 +671,7 @@ impl Journal {
             return Ok(());
         }
         let out = OpenOptions::new().append(true).create(true).mode(0o600).open(file)?;
-        // Discard a truncated last entry.
-        out.set_len(self.length)?;
+        self.discard_truncated_entry(&out)?;
         (self.writer, self.is_opened) = (Some(out), true);
         self.append(&[header], false)
     }

@@ -1,0 +1,157 @@
+//! The stored form of a journal's entries.
+
+use super::encryption::{self, RecordKeys};
+use super::secret_results;
+use crate::records::ledger::{Declaration, version1};
+use protocol::change::Action;
+use protocol::ledger::{ExecutedTask, Resource};
+use protocol::messages::{self, JournalStep, Response, RunIdentity, Status};
+use serde::{Deserialize, Serialize};
+
+/// Larger responses are not journalled, so such a step runs again on resume.
+const MAX_RESPONSE_BYTES: usize = 4 << 20;
+
+/// A journal entry.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum JournalEntry {
+    /// A run starts or resumes. Includes the host's boot ID.
+    #[serde(rename = "Begun")]
+    RunStarted(RunIdentity, String),
+    /// A step is about to make a change.
+    #[serde(rename = "Began")]
+    StepStarted(String),
+    /// A step has finished.
+    #[serde(rename = "Done")]
+    StepFinished(Box<FinishedStep>),
+    /// A step failed, or its task did not accept its result as a success, and the run continued
+    /// anyway.
+    #[serde(rename = "Stands")]
+    FailureFinal(String),
+    /// The current fingerprints of paths that have changed since this run last recorded them.
+    #[serde(rename = "Left")]
+    PathFingerprints(Vec<(String, String)>),
+    /// The resumed run diverges from the interrupted one. Only these earlier steps remain valid.
+    #[serde(rename = "Only")]
+    RetainSteps(Vec<String>),
+    /// All preceding entries are recorded in the ledger.
+    Closed,
+}
+
+/// A finished step.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct FinishedStep {
+    pub(super) id: String,
+    /// The response as a protocol frame, encrypted if it is secret.
+    #[serde(with = "messages::bytes")]
+    #[serde(rename = "answer")]
+    pub(super) response_frame: Vec<u8>,
+    /// True if `answer` is encrypted.
+    #[serde(rename = "sealed")]
+    pub(super) is_encrypted: bool,
+    /// True if secrets were removed from `answer`, for lack of a key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_redacted: bool,
+    pub(super) failed: bool,
+    pub(super) changed: bool,
+    /// True if the step ran a command, whose effects are unpredictable.
+    #[serde(rename = "ran")]
+    pub(super) ran_command: bool,
+    pub(super) resources: Vec<Resource>,
+    /// The step's ledger record, in journals of earlier releases.
+    #[serde(rename = "seen")]
+    pub(super) legacy_record: Option<ExecutedTask>,
+    /// The step's ledger record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) declaration: Option<Declaration>,
+    /// The inventory host. Journals of earlier releases have it in `seen`.
+    #[serde(default)]
+    pub(super) host: Option<String>,
+    /// True for the result of a probe, which the run may never have used. Reading a later entry
+    /// that is not a probe resets it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_unconfirmed: bool,
+    /// The last run that executed or reached the step. In the file, only a copy of an earlier entry
+    /// has it, which marks that entry. Earlier releases would reject a new kind of entry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) reached_by: Option<String>,
+    // The remaining fields are derived when a journal is read, and stored only in such copies.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "stands")]
+    pub(super) is_failure_final: bool,
+    /// True if the step is recorded in the ledger.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "closed")]
+    pub(super) is_in_ledger: bool,
+    /// True if the run was resumed after this step.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "resumed")]
+    pub(super) precedes_resume: bool,
+    /// True if the resumed run has reached this step.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "met")]
+    pub(super) is_reached: bool,
+}
+
+impl FinishedStep {
+    /// Builds the journal entry for a finished step; `None` if the response cannot be encrypted.
+    pub(super) fn of(
+        step: &JournalStep,
+        response: &Response,
+        (resources, seen): (Vec<Resource>, Option<ExecutedTask>),
+    ) -> Option<FinishedStep> {
+        let mut stored_response =
+            Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
+        let is_redacted = step.key.is_empty() && secret_results::redact(&mut stored_response);
+        // Without its response, the entry still preserves the step's declaration across a reboot.
+        let answer = messages::encode(&stored_response)
+            .ok()
+            .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)
+            .unwrap_or_default();
+        let is_encrypted = !step.key.is_empty() && !answer.is_empty();
+        Some(FinishedStep {
+            id: step.id.clone(),
+            response_frame: if is_encrypted {
+                RecordKeys(step.key.clone()).encrypt(answer)?
+            } else {
+                answer
+            },
+            is_encrypted,
+            is_redacted,
+            failed: matches!(response.status, Status::Failed(_)),
+            changed: !response.changes.is_empty(),
+            ran_command: response.changes.iter().any(|change| change.action == Action::Run),
+            resources,
+            legacy_record: seen.map(ExecutedTask::without_unrecorded_data),
+            declaration: None,
+            host: Some(step.host.clone()),
+            is_unconfirmed: false,
+            reached_by: None,
+            is_failure_final: false,
+            is_in_ledger: false,
+            precedes_resume: false,
+            is_reached: false,
+        })
+    }
+
+    /// Returns the step's ledger record, converting it from the old format (`legacy_record`) if
+    /// necessary.
+    pub(super) fn declaration(&self) -> Option<Declaration> {
+        let legacy = || self.legacy_record.clone().map(version1::declaration_from_version1);
+        let mut declaration = self.declaration.clone().or_else(legacy)?;
+        declaration.task.migrate_role();
+        Some(declaration)
+    }
+
+    /// Decodes the stored response, decrypting it with the step's key if it is secret.
+    pub(super) fn response(&self, step: &JournalStep) -> Option<Response> {
+        let answer = if self.is_encrypted {
+            // Earlier releases encrypted the response with the step's key itself.
+            RecordKeys(step.key.clone())
+                .decrypt(&self.response_frame)
+                .or_else(|| encryption::decrypt(&step.key, &self.response_frame))?
+        } else {
+            self.response_frame.clone()
+        };
+        messages::read_frame(&mut answer.as_slice()).ok().flatten()
+    }
+}
