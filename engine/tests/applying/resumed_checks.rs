@@ -5,6 +5,8 @@ use crate::support::project::Project;
 const APPLY: &str = "apply -i hosts --yes";
 const RESUME: &str = "apply -i hosts --yes --resume";
 const CHECK: &str = "name: Check, command: 'test ! -e down-{{ peer }}', changed_when: false";
+const DRAIN: &str = "{name: Drain, command: 'touch drained-{{ inventory_hostname }}', changed_when: false, retries: 1}";
+const UNDRAIN: &str = "command: 'rm drained-{{ inventory_hostname }}'";
 const CONFIGURE: &str = "{copy: {dest: '{{ inventory_hostname }}.conf', content: new}}";
 /// Fails while the host has a file `broken-HOST`.
 const RESTART: &str =
@@ -133,6 +135,7 @@ fn a_saved_plan_explains_the_waves_that_a_failed_check_prevents() {
 fn the_checks_of_an_earlier_play_guard_a_rolling_update() {
     for (hosts, down) in [
         ("all", "down-a"),
+        ("all, post_tasks: [{command: touch backup, run_once: true}]", "down-a"),
         ("all, any_errors_fatal: true", "down-b"),
         ("localhost, vars: {peer: c}", "down-c"),
     ] {
@@ -169,12 +172,14 @@ fn a_wave_is_not_resumed_after_its_cleanup() {
         ("always: [{debug: }]", true),
     ] {
         let block = format!("{{block: [{RESTART}], {section}}}");
-        let project = project("serial: 1", &["{command: touch drained}", &block], "b");
+        let project = project("serial: 1", &["{command: touch drained}", &block, CONFIGURE], "b");
         let output = project.run(3, APPLY);
-        assert_eq!(output.contains("cannot be resumed"), !is_resumed, "{output}");
+        assert_eq!(output.contains("wave cannot be resumed"), !is_resumed, "{output}");
+        assert_eq!(output.contains("with `--resume`"), is_resumed, "{output}");
         rename(&project, "broken-b", "repaired");
         let output = project.run(if is_resumed { 0 } else { 3 }, RESUME);
         assert_eq!(output.contains("cannot resume"), !is_resumed, "{output}");
+        assert!(!output.contains("with `--resume`"), "{output}");
         assert_eq!(project.lines("log").concat(), if is_resumed { "ab" } else { "a" });
         project.run(0, APPLY);
     }
@@ -214,5 +219,58 @@ fn a_hidden_change_is_never_repeated_without_the_one_that_followed_it() {
         rename(&project, "broken-a", "repaired");
         project.run(0, &format!("{RESUME} --limit a"));
         assert_eq!(project.lines("a.conf"), ["new"], "{write}");
+    }
+}
+
+#[test]
+fn a_retried_drain_of_all_hosts_is_not_repeated_after_it_was_reverted() {
+    for tasks in [
+        format!("{DRAIN}, {{{UNDRAIN}}}"),
+        format!("{DRAIN}, {{{UNDRAIN}, changed_when: false}}"),
+        format!("{DRAIN}, {{{UNDRAIN}, changed_when: false, retries: 1, ignore_errors: true}}"),
+        format!(
+            "{DRAIN}, {{file: {{path: 'drained-{{{{ inventory_hostname }}}}', state: absent}}}}"
+        ),
+        format!("{DRAIN}, {{command: rm drained-a drained-b, run_once: true}}"),
+        format!("{{block: [{DRAIN}, {{{UNDRAIN}}}], run_once: true}}"),
+    ] {
+        let project = project("", &[&tasks, RESTART], "b");
+        project.run(3, APPLY);
+        rename(&project, "broken-b", "repaired");
+        project.run(0, RESUME);
+        assert_eq!(
+            ["drained-a", "drained-b"].map(|name| project.path(name).exists()),
+            [false; 2],
+            "{tasks}"
+        );
+        assert_eq!(project.lines("log"), ["a", "b"], "{tasks}");
+    }
+}
+
+#[test]
+fn a_rolling_update_warns_if_it_repeats_what_may_be_a_change() {
+    for (keywords, warns) in [("retries: 1", true), ("retries: 1, check_mode: false", false)] {
+        let project =
+            project("serial: 1", &[&format!("{{{CHECK}, {keywords}}}"), CONFIGURE, RESTART], "b");
+        project.run(3, APPLY);
+        rename(&project, "broken-b", "repaired");
+        let output = project.run(0, RESUME);
+        assert_eq!(output.contains("b: `Check` runs again"), warns, "{output}");
+    }
+}
+
+#[test]
+fn a_repeated_check_honours_no_log() {
+    for no_log in [true, false] {
+        let check = format!(
+            "{{block: [{{command: cat down-b, changed_when: false, failed_when: false, register: r}},
+               {{fail: {{msg: '{{{{ r.stdout }}}}'}}, when: r.rc == 0}}], no_log: {no_log}}}"
+        );
+        let project = project("serial: 1", &[&check, RESTART], "a");
+        project.run(3, APPLY);
+        project.write("down-b", "hunter2-token");
+        let output = project.run(3, &format!("{RESUME} -vv"));
+        assert!(output.contains("no longer passes"), "{output}");
+        assert_eq!(output.contains("hunter2"), !no_log, "{output}");
     }
 }

@@ -203,3 +203,59 @@ fn a_saved_plan_does_not_continue_past_a_dead_member() {
     engine("apply --yes plan.json").expect_exit(5);
     assert_eq!(cluster.log_levels(), ["", "info", "info"]);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn resume_repeats_no_retried_change_that_a_later_task_has_reverted() {
+    let cluster = Cluster::start();
+    cluster.hosts.sh(0, "echo ETCD_ENABLE_V2=true >>/etc/default/etcd; systemctl restart etcd");
+    let url = format!("http://{}:2379/v2/keys/state", cluster.hosts.address(0));
+    let request = |state: &str| {
+        format!("uri: {{url: '{url}?value={state}', method: PUT, status_code: [200, 201]}}")
+    };
+    let restart_and_command = format!(
+        "service: {{name: etcd, state: restarted}}}}, {{command: 'curl -fX PUT {url}?value=drained'"
+    );
+    for drain in [request("drained"), restart_and_command] {
+        let tasks = format!(
+            "{{{drain}, changed_when: false, retries: 9, delay: 1}}, {{{}}}, {{command: rm /run/ready}}",
+            request("serving")
+        );
+        cluster.write(
+            "site.yaml",
+            &format!("- {{hosts: node-0, become: true, serial: 1, tasks: [{tasks}]}}"),
+        );
+        cluster.run(3, "apply");
+        cluster.hosts.sh(0, "touch /run/ready");
+        cluster.run(0, "apply --resume");
+        let state = cluster.hosts.sh(0, &format!("curl -fs {url}"));
+        assert!(state.contains("serving"), "{drain}: {state}");
+    }
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_check_guards_a_resumed_reboot_but_not_the_tasks_after_it() {
+    let cluster = Cluster::start();
+    cluster.write(
+        "site.yaml",
+        "- {hosts: node-0, become: true, serial: 1, tasks: [
+              {name: Check, uri: {url: 'http://{{ hostvars[groups.etcd[1]].private_ip }}:2379/health'}},
+              {assert: {that: stage | int > 0}},
+              {reboot: },
+              {command: 'test {{ stage }} = 2'}]}",
+    );
+    let has_rebooted = || cluster.hosts.sh(0, "find /run -maxdepth 1 -name old-boot").is_empty();
+    cluster.hosts.sh(0, "touch /run/old-boot");
+    cluster.run(3, "apply -e stage=0");
+    cluster.hosts.sh(1, "systemctl stop etcd");
+    let output = cluster.run(3, "apply -e stage=1 --resume");
+    assert!(output.contains("`Check` no longer passes") && !has_rebooted(), "{output}");
+
+    cluster.start_member(1);
+    cluster.run(3, "apply -e stage=1 --resume");
+    assert!(has_rebooted());
+    cluster.hosts.sh(0, "touch /run/old-boot");
+    let output = cluster.run(0, "apply -e stage=2 --resume");
+    assert!(output.contains("`Check` is not repeated") && !has_rebooted(), "{output}");
+}

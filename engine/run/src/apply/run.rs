@@ -229,6 +229,11 @@ pub fn options_of(run: &Run) -> &RunOptions {
     &run.options
 }
 
+/// Returns true if `--resume` would refuse one of the run's waves.
+pub fn has_abandoned_wave(run: &Run) -> bool {
+    language::locks::lock(&run.records.journal.hosts).values().any(|host| host.has_abandoned_wave)
+}
+
 impl Run {
     /// Returns the shared handle to this run, for public API methods that take `&self`.
     pub(crate) fn to_arc(&self) -> Option<Arc<Run>> {

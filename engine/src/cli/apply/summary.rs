@@ -11,7 +11,7 @@ use report::plan::html;
 use report::plan::html::TaskTimings;
 use report::resume_hint;
 use run::apply::Run;
-use run::unstable::options_of;
+use run::unstable::{has_abandoned_wave, options_of};
 use std::path::Path;
 use terminal::output::eprint;
 use terminal::paint::Paint;
@@ -59,6 +59,9 @@ pub(super) fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
     let unfinished = resume_hint::render(&unfinished, Paint::stderr());
     let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if unfinished.is_empty() => "",
+        _ if has_abandoned_wave(run) => {
+            "This run cannot be resumed. A new apply repeats its completed commands.\n"
+        }
         true => {
             "The same command with `--resume` retries the failed tasks and continues from there.\n"
         }

@@ -41,6 +41,7 @@ pub(super) async fn enter(
         return Ok(());
     }
     ctx.run.replayed_checks.with_host(ctx.host, |host| host.has_failed = true);
+    ctx.run.records.journal.with_host(ctx.host, |journal| journal.has_abandoned_wave = true);
     let summary = "cannot resume: a `rescue` or `always` section may have reverted completed tasks";
     Err(Box::new(Diagnostic::input(summary).hint(HINT)))
 }
@@ -65,6 +66,7 @@ pub(crate) async fn record_task(ctx: &TaskContext<'_>, step: &Step, outcome: &Ta
     let marker = ctx.run.records.journal.with_host(ctx.host, |journal| journal.wave_marker.clone());
     let Some(marker) = marker.filter(|marker| marker.batch == ctx.batch.started) else { return };
     journal::record_controller_step(ctx, &marker.target, Some(marker.step)).await;
+    ctx.run.records.journal.with_host(ctx.host, |journal| journal.has_abandoned_wave = true);
     let summary =
         format!("{}: this wave cannot be resumed after its `rescue` or `always` section", ctx.host);
     ctx.run.warn(Diagnostic::input(summary).hint(HINT));

@@ -28,6 +28,12 @@ pub(crate) fn is_write(module: &str, args: &Map) -> bool {
     saves_response(module, args) || may_change_server(module, args)
 }
 
+/// Like [`is_write`], but excludes `POST`, which JSON-RPC and GraphQL also use for queries.
+pub(super) fn is_certain_write(module: &str, args: &Map) -> bool {
+    saves_response(module, args)
+        || may_change_server(module, args) && method(args).is_none_or(|method| method != "POST")
+}
+
 /// Returns true if a call writes the response to a file.
 pub(super) fn saves_response(module: &str, args: &Map) -> bool {
     modules::registry::traits(module).sends_http_request && is_set(args, "dest")

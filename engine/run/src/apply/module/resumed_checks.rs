@@ -35,6 +35,7 @@ pub(super) async fn before_request(
     checks.with_host(ctx.host, |host| {
         host.current_task.names_resource |= names_resource;
         host.current_task.has_http_write |= is_http_write;
+        host.current_task.has_certain_http_write |= http::is_certain_write(module, &request.args);
         host.current_task.causes_downtime |= (traits.manages_service
             || traits.controls_systemd_units)
             && matches!(state, Some("stopped" | "restarted"));

@@ -38,10 +38,18 @@ pub(crate) enum CheckKind {
     /// It is a command that only `changed_when: false` marks as a query. Roles also use that keyword
     /// to hide changes, such as emptying a directory that a later task fills.
     PossibleQuery,
+    /// A possible query that is retried. Most are health checks, but some hide a change, such as a drain.
+    RetriedQuery,
     /// `set_fact`, after a query.
     Assignment,
     /// `assert` or `fail`, after a query.
     Assertion,
+}
+
+impl CheckKind {
+    fn may_hide_change(self) -> bool {
+        matches!(self, CheckKind::PossibleQuery | CheckKind::RetriedQuery)
+    }
 }
 
 /// A task that can run again as it did at its own position.
@@ -80,12 +88,18 @@ pub(crate) enum Impact {
 struct Check {
     tasks: Vec<Arc<ReplayedTask>>,
     later_impact: Impact,
+    /// How many of the first tasks precede a possible query that may have reverted them.
+    before_hidden_command: usize,
+    /// True if a later `run_once` task has changed something, perhaps on behalf of this host.
+    has_later_shared_change: bool,
 }
 
 /// What the module calls of a host's current task have asked for.
 #[derive(Default)]
 pub(crate) struct CallEffects {
     pub(crate) has_http_write: bool,
+    /// True for a write that no API uses for queries, unlike `POST`.
+    pub(crate) has_certain_http_write: bool,
     pub(crate) names_resource: bool,
     pub(crate) causes_downtime: bool,
 }
@@ -108,6 +122,24 @@ impl HostChecks {
             None => self.pending.push(Check { tasks: vec![task], ..Check::default() }),
         }
         self.is_open = true;
+    }
+
+    /// Records a command or request that may hide a change, and is repeated only with `serial`.
+    pub(crate) fn record_hidden_command(&mut self) {
+        let is_new = |check: &&mut Check| check.before_hidden_command < check.tasks.len();
+        for check in self.pending.iter_mut().rev().take_while(is_new) {
+            check.before_hidden_command = check.tasks.len();
+        }
+    }
+
+    /// Records a change by a `run_once` task. Unlike the host's own change, it ends no preflight.
+    pub(crate) fn record_shared_change(&mut self) {
+        self.is_open = false;
+        for check in
+            self.pending.iter_mut().rev().take_while(|check| !check.has_later_shared_change)
+        {
+            check.has_later_shared_change = true;
+        }
     }
 
     /// Records a task that is not part of a check, and could have changed something.
@@ -178,7 +210,7 @@ impl Run {
             pending.extend(lock(&checks.preflights).iter().cloned());
         }
         for check in pending {
-            let result = check.repeat(self, batch, position).await;
+            let result = check.repeat(self, batch, position, impact).await;
             result.inspect_err(|_| checks.with_host(host, |checks| checks.has_failed = true))?;
         }
         checks.with_host(host, |checks| (checks.pending, checks.is_open) = (Vec::new(), false));
@@ -195,24 +227,33 @@ impl Check {
         run: &Arc<Run>,
         batch: &Arc<Batch>,
         position: (&QueueSlot, &QueueSnapshot),
+        host_impact: Impact,
     ) -> Result<()> {
+        // Only the risk of losing a quorum outweighs that of repeating a hidden change on one wave.
+        let guards_restart = batch.has_serial() && host_impact != Impact::Downtime;
         let last_assertion = self.tasks.iter().rposition(|task| task.kind == CheckKind::Assertion);
         let mut new_values = Assignments::new();
         for (index, task) in self.tasks.iter().enumerate() {
-            let is_query = matches!(task.kind, CheckKind::Query | CheckKind::PossibleQuery);
+            let is_query = task.kind == CheckKind::Query || task.kind.may_hide_change();
             let is_registered = task.step.task().is_some_and(|task| task.register.is_some());
             let is_asserted = Some(index) <= last_assertion && (is_registered || !is_query);
             let can_stop_host = is_asserted || is_query && !task.ignores_failure;
             // One hidden change may complete another, so they are repeated together.
             let may_complete_change =
-                task.kind == CheckKind::PossibleQuery && self.later_impact == Impact::None;
+                task.kind.may_hide_change() && self.later_impact == Impact::None;
             if !(can_stop_host || may_complete_change) || task.needs_serial && !batch.has_serial() {
                 continue;
             }
             if !is_query && new_values.is_empty() {
                 continue;
             }
-            if let Some(warning) = self.reason_to_skip(task, is_asserted) {
+            let may_be_reverted = task.kind.may_hide_change()
+                && (self.later_impact != Impact::None
+                    || self.has_later_shared_change
+                    || index < self.before_hidden_command && !batch.has_serial());
+            let is_likely_check = is_asserted || task.kind == CheckKind::RetriedQuery;
+            let is_too_risky = may_be_reverted && !(is_likely_check && guards_restart);
+            if let Some(warning) = self.reason_to_skip(task, is_too_risky) {
                 if is_query && !task.result.initialized() {
                     run.warn(warning);
                 }
@@ -223,6 +264,9 @@ impl Check {
                 if !is_query {
                     task.scope.assign(&new_values);
                 }
+                if may_be_reverted {
+                    run.warn(repeated_alone(task));
+                }
                 (task.repeat)(run, task, position)
             };
             let assignments = task.result.get_or_init(repeat).await.clone()?;
@@ -231,7 +275,7 @@ impl Check {
         Ok(())
     }
 
-    fn reason_to_skip(&self, task: &ReplayedTask, is_asserted: bool) -> Option<Diagnostic> {
+    fn reason_to_skip(&self, task: &ReplayedTask, is_too_risky: bool) -> Option<Diagnostic> {
         let warning = Diagnostic::input(format!(
             "`{}` is not repeated, so its result may be out of date",
             task.info.name
@@ -240,10 +284,18 @@ impl Check {
             Impact::Downtime => Some(
                 warning.note("a later task has already stopped or restarted a service or the host"),
             ),
-            Impact::Change if task.kind == CheckKind::PossibleQuery && !is_asserted => {
-                Some(warning.hint("if the command only checks something, add `check_mode: false`"))
-            }
-            _ => None,
+            _ => is_too_risky.then(|| {
+                warning.hint("if the command only checks something, add `check_mode: false`")
+            }),
         }
     }
+}
+
+fn repeated_alone(task: &ReplayedTask) -> Diagnostic {
+    let ReplayedTask { host, info, .. } = task;
+    let summary = format!(
+        "{host}: `{}` runs again as a health check, without the completed tasks after it",
+        info.name
+    );
+    Diagnostic::input(summary).hint("if it changes something, apply again without `--resume`")
 }

@@ -5,7 +5,7 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
 use crate::apply::run::replayed_checks::{
-    Assignments, CallEffects, CheckKind, Impact, ReplayedTask,
+    Assignments, CallEffects, CheckKind, HostChecks, Impact, ReplayedTask,
 };
 use crate::graph::Step;
 use contract::module::Effects;
@@ -56,8 +56,14 @@ fn query_kind(ctx: &TaskContext<'_>, module: &str, calls: &CallEffects) -> Optio
         return None;
     }
     let runs_in_plans = is_false(ctx.inherited.innermost_keyword("check_mode"));
-    if is_retried(ctx) || runs_in_plans {
+    if runs_in_plans {
         return Some(CheckKind::Query);
+    }
+    if calls.has_certain_http_write {
+        return None;
+    }
+    if is_retried(ctx) {
+        return Some(CheckKind::RetriedQuery);
     }
     (!has_http_write || has_condition).then_some(CheckKind::PossibleQuery)
 }
@@ -90,11 +96,16 @@ pub(super) fn record_task(ctx: &TaskContext<'_>, step: &Arc<Step>, outcome: &Tas
                 _ => Impact::Change,
             };
             checks.with_host(ctx.host, |host| host.record_other_task(impact));
+            if ctx.runs_once() && impact != Impact::None {
+                update_hosts(ctx, HostChecks::record_shared_change);
+            }
         }
         return;
     };
-    let is_plain_request =
-        modules::registry::traits(step.module()).is_health_check && !calls.has_http_write;
+    let traits = modules::registry::traits(step.module());
+    let is_hidden_command = kind == CheckKind::PossibleQuery
+        && (traits.runs_command || traits.only_runs_program || calls.has_http_write);
+    let is_plain_request = traits.is_health_check && !calls.has_http_write;
     let is_fatal = ctx.bool_keyword_or("any_errors_fatal", ctx.run.options.any_errors_fatal);
     let stops_all_hosts = is_fatal.is_ok_and(|is_set| is_set)
         || ctx.batch.max_fail_percentage == Some(0.0)
@@ -113,10 +124,21 @@ pub(super) fn record_task(ctx: &TaskContext<'_>, step: &Arc<Step>, outcome: &Tas
         repeat,
         result: OnceCell::new(),
     });
-    let hosts =
-        if ctx.runs_once() { &ctx.batch.instance.batch } else { std::slice::from_ref(&task.host) };
-    for host in hosts {
-        checks.with_host(host, |host| host.push(task.clone()));
+    update_hosts(ctx, |host| {
+        if is_hidden_command {
+            host.record_hidden_command();
+        }
+        host.push(task.clone());
+    });
+}
+
+/// Updates the checks of every host that the task has run for.
+fn update_hosts(ctx: &TaskContext<'_>, update: impl Fn(&mut HostChecks)) {
+    let checks = &ctx.run.replayed_checks;
+    if ctx.runs_once() {
+        ctx.batch.instance.batch.iter().for_each(|host| checks.with_host(host, &update));
+    } else {
+        checks.with_host(ctx.host, update);
     }
 }
 

@@ -31,6 +31,8 @@ pub(crate) struct HostJournal {
     /// True if the resumed run is known to have reached the host.
     was_reached: bool,
     pub(crate) wave_marker: Option<WaveMarker>,
+    /// True if this run or the resumed one has written the marker.
+    pub(crate) has_abandoned_wave: bool,
     /// The finished steps of the current task.
     pub(crate) finished_steps: Vec<FinishedStep>,
 }
