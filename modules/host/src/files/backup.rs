@@ -14,7 +14,10 @@ use std::fs::OpenOptions;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::SystemTime;
+
+static BACKUP_COUNT: AtomicU32 = AtomicU32::new(0);
 
 impl Host {
     /// Converts a backup's path to a return value. It is unknown in a plan, because the name
@@ -36,8 +39,8 @@ impl Host {
 }
 
 impl Files<'_> {
-    /// Copies `path` to `NAME.PID.DATE~` (UTC) in the same directory and returns the new path, like
-    /// Ansible's `backup`. No change is recorded, because the name differs on every run.
+    /// Copies `path` to `NAME.NUMBER.DATE~` (UTC) in the same directory and returns the new path,
+    /// like Ansible's `backup`. No change is recorded, because the name differs on every run.
     ///
     /// # Errors
     /// Fails if `path` is not a file or cannot be copied.
@@ -53,9 +56,7 @@ impl Files<'_> {
         };
         let now =
             SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
-        let mut name = resolved.file_name().unwrap_or_default().to_os_string();
-        name.push(format!(".{}.{}~", std::process::id(), backup_timestamp(now)));
-        let backup_path = resolved.with_file_name(name);
+        let backup_path = unused_backup_path(&resolved, now, &BACKUP_COUNT);
         let content = self.read_large(&resolved)?.unwrap_or_default();
         let (uid, gid, mode) = (stat.uid, stat.gid, stat.mode);
         let mut attributes = Attributes {
@@ -174,6 +175,23 @@ impl Files<'_> {
     }
 }
 
+/// Returns a new path for a backup of `file`.
+///
+/// Ansible's names contain a process ID, which differs for each task. One agent runs many tasks in
+/// a second, so it counts up from its own ID. Another agent may already have used such a number.
+fn unused_backup_path(file: &Path, seconds: u64, count: &AtomicU32) -> PathBuf {
+    loop {
+        let number = std::process::id().wrapping_add(count.fetch_add(1, Ordering::Relaxed));
+        let mut name = file.file_name().unwrap_or_default().to_os_string();
+        name.push(format!(".{number}.{}~", backup_timestamp(seconds)));
+        let path = file.with_file_name(name);
+        // Writing the backup reports any error other than a missing file.
+        if path.symlink_metadata().is_err() {
+            return path;
+        }
+    }
+}
+
 /// Formats seconds since 1970 as, for example, `2026-01-31@23:59:59`.
 fn backup_timestamp(seconds: u64) -> String {
     let CivilTime { year, month, day, hour, minute, second, .. } =
@@ -183,6 +201,20 @@ fn backup_timestamp(seconds: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::{AtomicU32, unused_backup_path};
+    use crate::records::secret_files::original_of_backup;
+
+    #[test]
+    fn skips_the_name_of_another_agents_backup() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("app.conf");
+        let first = unused_backup_path(&file, 0, &AtomicU32::new(0));
+        std::fs::write(&first, "original").unwrap();
+        let second = unused_backup_path(&file, 0, &AtomicU32::new(0));
+        assert_ne!(first, second);
+        assert_eq!(original_of_backup(&second), Some(file));
+    }
+
     #[test]
     fn dates() {
         for (seconds, text) in [

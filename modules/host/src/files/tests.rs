@@ -484,6 +484,23 @@ fn leftovers_of_a_killed_write_do_not_interfere() {
 }
 
 #[test]
+fn consecutive_backups_keep_every_version() {
+    for live in [false, true] {
+        let dir = scratch();
+        let path = dir.path().join("f");
+        let mut host = host(live);
+        let backups = ["one", "two", "three", "four"].map(|version| {
+            host.files().converge(&path, &file(version)).expect("written");
+            (host.files().backup(&path).expect("copied"), version)
+        });
+        for (backup, version) in backups {
+            let content = host.files().read(&backup).expect("readable").expect("exists");
+            assert_eq!(String::from_utf8_lossy(&content), version, "live: {live}");
+        }
+    }
+}
+
+#[test]
 fn backs_up_and_validates() -> io::Result<()> {
     let dir = scratch();
     let path = dir.path().join("f");

@@ -37,7 +37,7 @@ impl SecretFiles {
     }
 }
 
-/// Returns the file of which `backup: true` made the copy `NAME.PID.DATE@TIME~`.
+/// Returns the file of which `backup: true` made the copy `NAME.NUMBER.DATE@TIME~`.
 pub(crate) fn original_of_backup(path: &Path) -> Option<PathBuf> {
     let mut parts = path.to_str()?.strip_suffix('~')?.rsplitn(3, '.');
     let (time, process, original) = (parts.next()?, parts.next()?, parts.next()?);
