@@ -11,6 +11,7 @@ use protocol::model::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use std::collections::HashSet;
+use std::time::Duration;
 
 choices! { pub enum State { Enabled = "enabled", Disabled = "disabled", Reloaded = "reloaded", Reset = "reset" } }
 choices! { pub enum Policy { Allow = "allow", Deny = "deny", Reject = "reject" } }
@@ -158,6 +159,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set_default_policy(args, default, host)?;
     }
     if args.state == Some(State::Reset) {
+        // ufw names its backups after the current second, and aborts if an earlier reset has used
+        // that name.
+        host.sleep_if_live(Duration::from_secs(1))?;
         run_state_command(args.state, &["ufw", "--force", "reset"], host)?;
     }
     if let Some(rule) = args.rule {

@@ -84,3 +84,13 @@ fn ufw_inserts_a_rule_within_its_address_family() {
         hosts.sh(0, "cd /etc/ufw; awk '/^### tuple/ {print $4}' user.rules user6.rules | xargs");
     assert_eq!(actions, "allow allow reject deny allow allow\n");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn ufw_resets_several_times_in_a_row() {
+    let hosts = Hosts::for_test(1, &["firewalld", "ufw"]);
+    hosts.sh(0, "systemctl stop firewalld; ufw allow 80/tcp");
+    Site::new(&hosts).apply_saved_plan(&json!([{"ufw": {"state": "reset"}, "loop": [1, 2, 3, 4]}]));
+    assert!(hosts.sh(0, "ufw show added").contains("(None)"));
+    assert_eq!(hosts.sh(0, "ls /etc/ufw/user.rules.* | wc -l"), "4\n");
+}
