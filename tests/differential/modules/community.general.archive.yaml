@@ -1,5 +1,5 @@
 before: |
-  mkdir -p d/sub; echo a >d/a; echo b >d/sub/b; ln -s a d/l; echo x >x.txt; touch -d @1700000000 d/a d/sub/b x.txt
+  mkdir -p d/sub; echo a >d/a; echo b >d/sub/b; ln -s a d/l; echo x >x.txt; touch -d @1700000000 d/a x.txt; touch -d @1700000000.75 d/sub/b
 look: |
   for f in o.* x.txt.*; do [ -e $f ] && { echo $f; { tar tf $f 2>/dev/null || python3 -m zipfile -l $f 2>/dev/null | awk '{print $1}' || zcat $f; } | sort; }; done; ls
 without: [srv/m]

@@ -28,3 +28,4 @@ cases:
   - {src: /root/x.tgz, dest: /srv/m/d, remote_src: true, _before: "mkdir elsewhere; ln -s ../elsewhere d/a"}
   - {src: /root/x.zip, dest: /srv/m/d, remote_src: true, _before: "mkdir elsewhere; ln -s ../elsewhere d/a"}
   - {src: /root/files/x.tgz, dest: /srv/m/d, remote_src: true, _task: {become: true, become_user: carol}}
+  - {src: /srv/m/pax.tar, dest: /srv/m/d, remote_src: true, _before: "echo a >f; touch -d @1700000000.75 f; tar --format=pax -cf pax.tar f", _look: "stat -c %.2Y d/f"}

@@ -4,6 +4,7 @@ pub mod create;
 #[cfg(test)]
 mod names;
 mod pack;
+mod pax;
 mod remove;
 
 // Keeps the import path from release 0.1.0, which external programs may use.
@@ -238,17 +239,19 @@ fn parse_tar(
             .map_err(damaged)?
             .map(|target| target.into_owned())
             .unwrap_or_default();
+        let overrides = pax::Overrides::read(&mut entry).map_err(damaged)?;
         let header = entry.header();
         let text =
             |name: Result<Option<&str>, _>| name.ok().flatten().unwrap_or_default().to_string();
         let owner = Owner {
-            user: text(header.username().map_err(drop)),
+            user: overrides.user.unwrap_or_else(|| text(header.username().map_err(drop))),
             uid: header.uid().map_err(damaged)?,
-            group: text(header.groupname().map_err(drop)),
+            group: overrides.group.unwrap_or_else(|| text(header.groupname().map_err(drop))),
             gid: header.gid().map_err(damaged)?,
         };
         let mode = header.mode().map_err(damaged)? & 0o7777;
-        let modified = header.mtime().ok().map(|seconds| seconds as f64);
+        let modified =
+            overrides.modified.or_else(|| header.mtime().ok().map(|seconds| seconds as f64));
         let kind = match header.entry_type() {
             tar::EntryType::Directory => Kind::Directory,
             tar::EntryType::Symlink => Kind::Link(target),

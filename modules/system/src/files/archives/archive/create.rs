@@ -472,7 +472,7 @@ fn has_same_members(sources: &Sources, members: &[&Member], old: &Unpacked) -> b
     let members_match = |left: &Member, right: &Member| {
         let metadata_matches = sources.format == OutputFormat::Zip
             || left.owner == right.owner
-                && left.modified == right.modified
+                && left.modified.map(f64::floor) == right.modified.map(f64::floor)
                 && left.mode == right.mode;
         left.path == right.path && left.kind == right.kind && metadata_matches
     };
