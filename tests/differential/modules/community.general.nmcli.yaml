@@ -3,8 +3,9 @@ once: |
   mkdir -p /etc/NetworkManager/conf.d; printf '[keyfile]\nunmanaged-devices=*\n' >/etc/NetworkManager/conf.d/none.conf; systemctl restart NetworkManager; sleep 1
 before: |
   for name in x parent; do nmcli connection delete $name; done
+# nmcli sometimes prints a stored secret as empty.
 look: |
-  nmcli -s -t connection show x | grep -vE 'uuid|timestamp' | grep -vE ':(|-1|no|0|default|unknown)?$'
+  for try in 1 2 3; do nmcli -s -t connection show x; done | sort -u | grep -vE 'uuid|timestamp' | grep -vE ':(|-1|no|0|default|unknown)?$'
 without: [etc/NetworkManager, run/NetworkManager, var/lib/NetworkManager, var/lib/containers, root/.nmcli-history]
 cases:
   - {conn_name: x, type: ethernet, ifname: eth7, state: present, autoconnect: false, ip4: [10.9.0.5/24, 10.9.0.6/24], gw4: 10.9.0.1}

@@ -159,7 +159,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(planned) => planned.as_map().map(|map| {
             map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
         }),
-        None => read_properties(name, host)?,
+        None => read_with_secrets(args, || read_properties(name, host))?,
     };
     let outcome = Outcome::new().with("conn_name", name).with("state", general.state.word());
     match (general.state, existing) {
@@ -207,6 +207,27 @@ fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, Mo
             output.stderr_text().trim()
         )))),
     }
+}
+
+/// Reads a connection up to five times, until it has every secret that the task names.
+///
+/// On a busy host, nmcli 1.42 sometimes prints a stored secret as empty, and still exits with 0.
+fn read_with_secrets(
+    args: &Args,
+    mut read: impl FnMut() -> Result<Option<Properties>, ModuleError>,
+) -> Result<Option<Properties>, ModuleError> {
+    let lacks_secret = |existing: &Properties| {
+        desired_properties(args, Some(existing))
+            .keys()
+            .any(|key| is_secret(key) && existing.get(key).is_some_and(String::is_empty))
+    };
+    for _ in 0..4 {
+        let existing = read()?;
+        if !existing.as_ref().is_some_and(lacks_secret) {
+            return Ok(existing);
+        }
+    }
+    read()
 }
 
 /// Activates or deactivates the connection according to `state`, if needed. `existing` holds its
@@ -308,7 +329,7 @@ fn ensure_present(
     let planned: Properties = existing.into_iter().flatten().chain(wanted.clone()).collect();
     host.perform_change(change, to_planned_state(&planned), |host| {
         host.run_unrecorded(&commands)?;
-        let existing = read_properties(name, host)?.unwrap_or_default();
+        let existing = read_with_secrets(args, || read_properties(name, host))?.unwrap_or_default();
         match differing_properties(Some(&existing)).into_iter().next() {
             None => Ok(()),
             Some((key, _)) if is_secret(&key) => {
@@ -626,6 +647,25 @@ mod tests {
             normalize_value("802-11-wireless-security.psk", "Ab"),
             normalize_value("802-11-wireless-security.psk", "ab")
         );
+    }
+
+    #[test]
+    fn an_empty_secret_is_read_again() {
+        const PSK: &str = "802-11-wireless-security.psk";
+        for (wifi_sec, answers, expected) in [
+            (json!({"psk": "new"}), vec!["", "", "new"], "new"),
+            (json!({"psk": "new"}), vec!["old"], "old"),
+            (json!({"psk": "new"}), vec![""; 5], ""),
+            (json!({"psk": ""}), vec!["", "old"], "old"),
+            (json!({}), vec![""], ""),
+        ] {
+            let given = json!({"conn_name": "x", "state": "present", "wifi_sec": wifi_sec});
+            let args = Args::parse("nmcli", Value::from_json(&given).as_map().unwrap()).unwrap();
+            let mut answers = answers.into_iter();
+            let read = || Ok(answers.next().map(|psk| [(PSK.into(), psk.into())].into()));
+            assert_eq!(read_with_secrets(&args, read).unwrap().unwrap()[PSK], expected, "{given}");
+            assert_eq!(answers.next(), None, "{given}");
+        }
     }
 
     #[test]
