@@ -311,6 +311,10 @@ fn flatten(path: &str, value: &Value, into: &mut BTreeMap<String, String>) {
             if list.iter().all(|value| value["path"].is_string()) {
                 list.sort_by_key(|value| value["path"].to_string());
             }
+            // Neither do the names that Docker has pruned.
+            if matches!(path, "first.networks" | "first.volumes") {
+                list.sort_by_key(|value| value.as_str());
+            }
             list.iter()
                 .enumerate()
                 .for_each(|(at, value)| flatten(&format!("{path}.{at}"), value, into));
