@@ -400,17 +400,11 @@ fn read_credentials_file(
 ) -> HashMap<&'static str, String> {
     let text = std::fs::read_to_string(environment.expand_path("~/.azure/credentials"))
         .unwrap_or_default();
-    let mut section = String::new();
-    let mut found = HashMap::new();
-    for line in ini::lines(text.trim_start_matches('\u{feff}')) {
-        if let Some(name) = line.text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            name.trim().clone_into(&mut section);
-        } else if let Some((name, value)) = line.entry(&['='], &[]).filter(|_| section == profile) {
-            let field = AUTH_OPTIONS.iter().find(|(field, _)| *field == name);
-            found.extend(field.map(|(field, _)| (*field, value.to_owned())));
-        }
-    }
-    found
+    let mut values = ini::parse_python_dialect(text.trim_start_matches('\u{feff}'), &[]);
+    let fields = AUTH_OPTIONS.iter().map(|(field, _)| *field);
+    fields
+        .filter_map(|field| Some((field, values.remove(&(profile.to_owned(), field.to_owned()))?)))
+        .collect()
 }
 
 /// Returns the endpoints of an Azure cloud by its name, or fetches them from its metadata if `name`

@@ -104,14 +104,9 @@ fn warn_once(warning: Diagnostic) {
 
 /// Parses INI text into values by section and key.
 fn parse(text: &str) -> HashMap<(String, String), String> {
-    let mut values = HashMap::new();
-    let mut section = String::new();
-    for line in ini::lines(text) {
-        if let Some(name) = line.section() {
-            section = name.trim().to_string();
-        } else if let Some((key, value)) = line.entry(&['=', ':'], &[" ;"]) {
-            values.insert((section.clone(), key.to_string()), unquote(value).to_string());
-        }
+    let mut values = ini::parse_python_dialect(text, &[';']);
+    for value in values.values_mut() {
+        *value = unquote(value.trim()).to_owned();
     }
     values
 }
@@ -139,6 +134,12 @@ mod tests {
             let values = parse(&format!("[defaults]\nkey = {written}\n"));
             assert_eq!(values[&("defaults".to_owned(), "key".to_owned())], expected);
         }
+    }
+
+    #[test]
+    fn keys_ignore_case_and_values_may_continue() {
+        let values = parse("[defaults]\nINVENTORY =\n  web,\n  db\n");
+        assert_eq!(values[&("defaults".to_owned(), "inventory".to_owned())], "web,\ndb");
     }
 
     #[test]

@@ -178,15 +178,8 @@ fn resolve_server_url(args: &Args, host: &mut Host) -> Result<Option<String>, Mo
 
 /// Returns `serverurl` from the section `[supervisorctl]` of a configuration's text.
 fn parse_server_url(text: &str) -> Option<String> {
-    let mut in_section = false;
-    for line in ini::lines(text) {
-        if line.text.starts_with('[') {
-            in_section = line.text == "[supervisorctl]";
-        } else if in_section && let Some(("serverurl", value)) = line.entry(&['=', ':'], &[" ;"]) {
-            return Some(value.to_string());
-        }
-    }
-    None
+    ini::parse_python_dialect(text, &[';', '#'])
+        .remove(&("supervisorctl".to_owned(), "serverurl".to_owned()))
 }
 
 /// Builds a `supervisorctl` command. A password is passed in the environment, which other users
