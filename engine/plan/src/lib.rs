@@ -11,6 +11,7 @@ pub mod calls;
 pub mod compare;
 mod compat;
 mod conflicts;
+pub mod document;
 pub mod event;
 mod exposed_secrets;
 pub mod fingerprint;

@@ -24,6 +24,11 @@ pub const FORMAT: &str = "engine-plan";
 /// Version of the format.
 pub const VERSION: u32 = 1;
 
+/// Separates the two parts of a digest. The first covers the fields of [`SavedPlan`], whose released
+/// method `is_edited` must work without the rest of the file. The second covers that rest, and is
+/// missing in the plans of earlier releases.
+pub(crate) const DIGEST_SEPARATOR: char = '-';
+
 /// Returns true if `version` is a release that precedes `other`, which may be a pre-release.
 fn is_earlier(version: &str, other: &str) -> bool {
     let numbers = |text: &str| -> Option<Vec<u64>> {
@@ -61,9 +66,9 @@ pub struct SavedPlan {
     /// The planned changes.
     #[serde(flatten)]
     pub plan: Plan,
-    /// The SHA-256 of all the fields above, as serialized in the file. Plans from earlier versions
-    /// have none. It detects corruption and accidental edits. An attacker can recompute it, so an
-    /// apply also compares what the plan shows with the current state.
+    /// The checksum of the plan's file. Plans from earlier versions have none. It detects corruption
+    /// and accidental edits. An attacker can recompute it, so an apply also compares what the plan
+    /// shows with the current state.
     #[serde(default, skip_serializing)]
     pub digest: Option<String>,
 }
@@ -128,10 +133,7 @@ impl Extras {
     /// Reads these fields from a plan file.
     pub fn read(path: &Path) -> Result<Extras> {
         let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
-        let corrupt_plan_error =
-            || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
-        serde_json::from_slice(&bytes)
-            .map_err(|e| Box::new(corrupt_plan_error().note(e.to_string())))
+        serde_json::from_slice(&bytes).map_err(|e| damaged_plan_error(path, &e))
     }
 }
 
@@ -255,6 +257,28 @@ fn has_saved_plan_header(bytes: &[u8]) -> bool {
     start.starts_with(&format!("{{\"format\":\"{FORMAT}\""))
 }
 
+pub(crate) fn damaged_plan_error(path: &Path, cause: &serde_json::Error) -> Box<Diagnostic> {
+    let error = Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
+    Box::new(error.note(cause.to_string()))
+}
+
+/// Returns the second part of a plan's digest.
+pub(crate) fn rest_digest(extras: &Extras, annotations: &Annotations) -> String {
+    json_digest(&(extras, annotations))
+}
+
+/// Computes the SHA-256 of a value's JSON, in hex.
+fn json_digest(value: &impl Serialize) -> String {
+    let mut digest = std::io::BufWriter::new(Sha256::new());
+    let written = serde_json::to_writer(&mut digest, value).is_ok();
+    digest
+        .into_inner()
+        .ok()
+        .filter(|_| written)
+        .map(|digest| format!("{:x}", digest.finalize()))
+        .unwrap_or_default()
+}
+
 /// Writes a serialized plan to a file that only its owner can read.
 fn write_private_file(path: &Path, text: &str) -> Result<()> {
     write_private(path, text.as_bytes()).map_err(|e| {
@@ -291,11 +315,16 @@ impl SavedPlan {
     /// # Errors
     /// If the file is not a plan, or with kind `Stale` if it is damaged or from another version.
     pub fn read(path: &Path) -> Result<SavedPlan> {
-        let display_path = path.display();
         let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
+        SavedPlan::parse(path, &bytes)
+    }
+
+    /// Parses the content of the file at `path`.
+    pub(crate) fn parse(path: &Path, bytes: &[u8]) -> Result<SavedPlan> {
+        let display_path = path.display();
         let parse_error = |e: serde_json::Error| {
             let hint = "`engine plan --out FILE` saves one";
-            Box::new(match has_saved_plan_header(&bytes) {
+            Box::new(match has_saved_plan_header(bytes) {
                 true => {
                     Diagnostic::new(Kind::Stale, format!("the plan `{display_path}` is damaged"))
                         .note(e.to_string())
@@ -312,7 +341,7 @@ impl SavedPlan {
             version: u32,
             program: String,
         }
-        let header: Head = serde_json::from_slice(&bytes).map_err(parse_error)?;
+        let header: Head = serde_json::from_slice(bytes).map_err(parse_error)?;
         let current_version = env!("CARGO_PKG_VERSION");
         // A later release may have recorded restrictions that this one would ignore.
         let is_known_release =
@@ -326,7 +355,7 @@ impl SavedPlan {
             let error = error.note(format!("it was saved by engine {program}, format {version}; this is engine {current_version}, format {VERSION}"));
             return Err(Box::new(error.hint("plan again, and have it reviewed")));
         }
-        serde_json::from_slice(&bytes).map_err(parse_error)
+        serde_json::from_slice(bytes).map_err(parse_error)
     }
 
     /// Serialises the plan as the JSON of its file, with its digest.
@@ -343,32 +372,19 @@ impl SavedPlan {
     pub fn to_annotated_json(&self, extras: &Extras, annotations: &Annotations) -> String {
         // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
         // its mismatched digest.
-        let digest = self
-            .digest
-            .clone()
-            .filter(|_| self.is_edited())
-            .unwrap_or_else(|| self.compute_digest());
+        let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| {
+            format!("{}{DIGEST_SEPARATOR}{}", json_digest(self), rest_digest(extras, annotations))
+        });
         let text =
             serde_json::to_string_pretty(&PlanFile { saved: self, digest, extras, annotations })
                 .unwrap_or_default();
         format!("{}\n", language::printable::escape_json(&text))
     }
 
-    /// Returns true if the plan was edited after it was written.
+    /// Returns true if these fields were edited after the plan was written.
     pub fn is_edited(&self) -> bool {
-        self.digest.as_ref().is_some_and(|digest| *digest != self.compute_digest())
-    }
-
-    /// Computes the SHA-256 of the plan's JSON, in hex.
-    fn compute_digest(&self) -> String {
-        let mut digest = std::io::BufWriter::new(Sha256::new());
-        let written = serde_json::to_writer(&mut digest, self).is_ok();
-        digest
-            .into_inner()
-            .ok()
-            .filter(|_| written)
-            .map(|digest| format!("{:x}", digest.finalize()))
-            .unwrap_or_default()
+        let own_part = self.digest.as_ref().and_then(|text| text.split(DIGEST_SEPARATOR).next());
+        own_part.is_some_and(|digest| digest != json_digest(self))
     }
 
     /// Writes the plan atomically, to a file that only its owner can read.

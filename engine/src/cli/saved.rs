@@ -18,6 +18,7 @@ use plan::Recorder;
 use plan::annotations::{Annotations, UndoSummary};
 use plan::calls::CallIndex;
 use plan::compare::{Comparison, Deviation};
+use plan::document::PlanDocument;
 use plan::fingerprint::Fingerprinter;
 use plan::saved::{ExtraVarsSource, Extras, FORMAT, PlanOptions, SavedPlan, VERSION};
 use plan::staleness;
@@ -42,11 +43,11 @@ pub(super) struct Show {
 
 impl Show {
     pub(super) fn run(&self) -> CommandResult {
-        let mut saved = SavedPlan::read(&self.path).map_err(|e| vec![*e])?;
-        if saved.is_edited() {
+        let mut document = PlanDocument::read(&self.path)?;
+        if document.is_edited() {
             // Add the warning to the plan itself, so that it appears even if only stdout is kept,
             // as in a pull request comment.
-            saved.plan.warnings.insert(0, EDITED_MESSAGE.into());
+            document.saved.plan.warnings.insert(0, EDITED_MESSAGE.into());
             let warning = Diagnostic::new(
                 Kind::Stale,
                 format!("the plan `{}` {EDITED_MESSAGE}", self.path.display()),
@@ -57,13 +58,8 @@ impl Show {
                 false => eprint(&warning.render_warning(Paint::stderr().colour)),
             }
         }
-        self.show.print(
-            &saved,
-            &Extras::read(&self.path).map_err(|e| vec![*e])?,
-            &Annotations::read(&self.path)?,
-            self.verbose,
-            || None,
-        );
+        let PlanDocument { saved, extras, annotations } = &document;
+        self.show.print(saved, extras, annotations, self.verbose, || None);
         Ok(EXIT_DONE)
     }
 }
@@ -219,27 +215,33 @@ pub(super) struct ValidatedPlan {
     pub(super) undo: Option<(Arc<UndoScope>, UndoSummary)>,
 }
 
-/// Reads a saved plan, checks that its inputs are unchanged, and plans every host again. `resumes`
+/// Reads a saved plan that is to be applied.
+pub(super) fn read_unedited(path: &Path) -> Result<PlanDocument, Vec<Diagnostic>> {
+    let document = PlanDocument::read(path)?;
+    if document.is_edited() {
+        let summary = format!("the plan `{}` was changed after it was made", path.display());
+        let error = Diagnostic::new(Kind::Stale, summary)
+            .note("what it shows may not be what would be done; nothing was changed");
+        return Err(vec![error.hint("plan again, and have it reviewed")]);
+    }
+    Ok(document)
+}
+
+/// Checks that a saved plan's inputs are unchanged, and plans every host again. `resumes`
 /// is true if an earlier apply of the plan was interrupted. With `needs_all_hosts`, fails if a
 /// host has become unreachable.
-pub(super) fn load_and_validate(
+pub(super) fn validate(
     path: &Path,
+    PlanDocument { saved, extras, annotations }: PlanDocument,
     resumes: bool,
     needs_all_hosts: bool,
     hosts: &InventoryOptions,
     playbook: &PlaybookOptions,
     connection: &ConnectionOptions,
 ) -> Result<ValidatedPlan, Vec<Diagnostic>> {
-    let saved = SavedPlan::read(path).map_err(|e| vec![*e])?;
-    let extras = Extras::read(path).map_err(|e| vec![*e])?;
     let stale_error = |summary: &str| {
         Diagnostic::new(Kind::Stale, format!("the plan `{}` {summary}", path.display()))
     };
-    if saved.is_edited() {
-        let error = stale_error("was changed after it was made")
-            .note("what it shows may not be what would be done; nothing was changed");
-        return Err(vec![error.hint("plan again, and have it reviewed")]);
-    }
     // Include the content in the key, so that an edited plan counts as a different plan.
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
     let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
@@ -250,7 +252,6 @@ pub(super) fn load_and_validate(
             extras.is_fully_applied,
         )]);
     }
-    let annotations = Annotations::read(path)?;
     let recorder = Recorder::comparable_with(&annotations);
     let saved_undo = annotations.undo;
     enter_plan_directory(path, &saved.command);

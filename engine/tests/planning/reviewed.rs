@@ -385,3 +385,35 @@ fn failed_task_counts_only_for_its_changes() {
     let (_, output) = site.shell("engine apply --yes -i hosts");
     assert!(output.contains("no changes") && site.read("fstab") == "# none\n", "{output}");
 }
+
+#[test]
+fn the_digest_covers_every_field() {
+    let site = Site::new(
+        "- hosts: all
+  gather_facts: false
+  tasks:
+    - {command: touch ran}
+    - {command: 'true', changed_when: false}
+    - copy: {dest: ./out, content: x}",
+    );
+    assert_eq!(site.shell("engine plan -i hosts site.yaml --out plan.json --policy false").0, 6);
+    let original: serde_json::Value = serde_json::from_str(&site.read("plan.json")).unwrap();
+    assert!(!serde_json::from_value::<SavedPlan>(original.clone()).unwrap().is_edited());
+    assert!(!site.shell("engine show plan.json").1.contains("was changed"));
+    for (field, value) in [
+        ("/verdicts/0/passed", true.into()),
+        ("/calls/0/grant", "unlisted_tasks".into()),
+        ("/calls", serde_json::Value::Null),
+        ("/unreported", serde_json::Value::Null),
+    ] {
+        let mut plan = original.clone();
+        *plan.pointer_mut(field).unwrap() = value;
+        site.write("plan.json", &plan.to_string());
+        // Showing the plan must not give it a valid digest.
+        let (code, output) =
+            site.shell("engine show plan.json --format json >shown.json; engine apply shown.json");
+        assert!(code == 5 && output.contains("was changed after"), "{field}: {output}");
+        assert_eq!(site.shell("engine apply plan.json").0, 5, "{field}");
+        assert!(!site.path().join("ran").exists(), "{field}");
+    }
+}

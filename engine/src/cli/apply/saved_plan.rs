@@ -11,7 +11,6 @@ use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use language::files::trust::distrust_reason;
-use plan::annotations::Annotations;
 use plan::saved::{Extras, SavedPlan, is_saved_plan};
 use report::plan::text;
 use run::apply::PruneSettings;
@@ -69,7 +68,8 @@ impl Apply {
                 "review it with `engine show`, then copy it with `cp` and apply your copy",
             )]);
         }
-        let annotations = Annotations::read(path)?;
+        let document = saved::read_unedited(path)?;
+        let annotations = document.annotations.clone();
         if annotations.is_rejected() {
             print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
             return Ok(self.report_rejection());
@@ -82,8 +82,9 @@ impl Apply {
             stale_hosts,
             unreachable_count,
             undo,
-        } = saved::load_and_validate(
+        } = saved::validate(
             path,
+            document,
             self.resume || self.take_over.is_some(),
             self.require_all_hosts,
             &self.hosts,
