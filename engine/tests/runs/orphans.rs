@@ -288,6 +288,31 @@ fn a_file_stays_while_a_declared_file_refers_to_it() {
 }
 
 #[test]
+fn any_declared_text_keeps_a_path_that_it_names() {
+    let own = "\n  - copy: {dest: @/own, content: 'use @/next'}\n  - copy: {dest: @/next, content: x}\
+               \n  - copy: {dest: @/spare, content: x}";
+    for main in [
+        "copy: {dest: @/main, content: 'files: [@/own]'}",
+        "copy: {dest: @/main, content: 'source=file:@/own'}",
+        "lineinfile: {path: @/theirs, line: 'EnvironmentFile=-@/own'}",
+        "blockinfile: {path: @/theirs, block: 'include ./own'}",
+    ] {
+        let main = format!("\n  - {main}");
+        let (project, output) = apply_then_prune(&format!("{main}{own}"), "true", &main);
+        let found = ["own", "next", "spare"].map(|name| exists(&project, name));
+        assert_eq!(found, [true, true, false], "{main}\n{output}");
+    }
+}
+
+#[test]
+fn a_directory_stays_while_a_declared_file_names_a_path_in_it() {
+    let main = "\n  - copy: {dest: @/main, content: 'error_log @/logs/error.log;'}";
+    let before = format!("{main}\n  - file: {{path: @/logs, state: directory}}");
+    let (project, output) = apply_then_prune(&before, "true", main);
+    assert!(exists(&project, "logs") && output.contains("refers to it"), "{output}");
+}
+
+#[test]
 fn a_plan_searches_a_large_directory_for_references_in_batches() {
     let project = site("\n  - copy: {dest: @/own, content: x}");
     project.run(0, APPLY);

@@ -24,6 +24,7 @@ mod membership;
 mod merge;
 mod model;
 mod mount_removal;
+mod named_paths;
 mod owners;
 mod ownership;
 mod parts;

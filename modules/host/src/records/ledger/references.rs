@@ -3,108 +3,71 @@
 
 use super::compare;
 use super::model::{Deployment, RemovalPolicy};
+use super::named_paths::PathScanner;
 use super::prune::{Orphan, Retention};
 use super::source::RunScope;
 use crate::Host;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use protocol::listing::{ListingBuilder, ListingEntry, ListingEntryKind};
 use protocol::model::kind::Kind;
-use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 /// A larger file is not a configuration file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// The orphans that a reference would keep.
-#[derive(Default)]
-struct Candidates {
-    /// The index of each orphan, by its path as written and as resolved.
-    by_path: HashMap<String, usize>,
-    /// The last components of those paths, which rule out most words cheaply.
-    file_names: HashSet<String>,
-}
-
-impl Candidates {
-    fn new(orphans: &[Orphan]) -> Candidates {
-        let mut candidates = Candidates::default();
-        for (index, orphan) in orphans.iter().enumerate() {
-            if orphan.retention.is_none()
-                && orphan.id.is_path()
-                && orphan.entry.kind() != Kind::Directory
-            {
-                for path in [&orphan.change_name, &orphan.id.name] {
-                    candidates.by_path.insert(path.clone(), index);
-                    candidates.file_names.insert(last_component(path).to_owned());
-                }
-            }
-        }
-        candidates
-    }
-
-    /// Returns the candidates that the file at `path` names outside comments.
-    fn referenced_by(&self, path: &Path, text: &str) -> impl Iterator<Item = usize> {
-        text.lines()
-            .filter(|line| !line.trim_start().starts_with('#'))
-            .flat_map(|line| line.split(|c: char| c.is_whitespace() || "\"';,=<>()".contains(c)))
-            .filter(|word| {
-                word.contains(['/', '.']) && self.file_names.contains(last_component(word))
-            })
-            // A relative path may start at any directory above the file, as nginx's do.
-            .filter_map(move |word| {
-                path.ancestors()
-                    .skip(1)
-                    .find_map(|directory| self.by_path.get(directory.join(word).to_str()?).copied())
-            })
-    }
-}
-
-fn last_component(path: &str) -> &str {
-    path.rsplit_once('/').map_or(path, |(_, name)| name)
-}
-
+/// Gives a retention to each orphan that is named by a declared file or part, or by a kept orphan.
 pub(super) fn keep_referenced(
     host: &mut Host,
     deployment: &Deployment,
     scope: &RunScope,
     orphans: &mut [Orphan],
 ) {
-    let candidates = Candidates::new(orphans);
-    if candidates.by_path.is_empty() {
+    let removable = orphans.iter().enumerate();
+    let removable =
+        removable.filter(|(_, orphan)| orphan.retention.is_none() && orphan.id.is_path());
+    // A text may have the path as written or as resolved.
+    let scanner = PathScanner::new(removable.flat_map(|(index, orphan)| {
+        [(orphan.change_name.as_str(), index), (orphan.id.name.as_str(), index)]
+    }));
+    if scanner.is_empty() {
         return;
     }
-    let mut retentions = HashMap::new();
-    for (index, orphan) in orphans.iter().enumerate() {
+    for task in deployment.declared_tasks() {
+        let retention =
+            Retention::temporary(format!("a file of the task `{}` refers to it", task.name));
+        let mut keep_named = |path: &Path, text: &str| {
+            for index in scanner.named_in(text, path) {
+                orphans[index].retention = Some(retention.clone());
+            }
+        };
+        let mut files = Vec::new();
+        for claim in &task.claims {
+            let Some(entry) = deployment.resources.get(&claim.id) else { continue };
+            if claim.id.part.is_some() {
+                // A crontab has no path, so only absolute paths count in it.
+                let file = claim.id.whole().path().unwrap_or_default();
+                let text = entry.content.as_ref().and_then(|content| content.text.as_ref());
+                text.into_iter().filter(|_| !entry.absent).for_each(|text| keep_named(&file, text));
+            } else if claim.managed_properties.content && entry.kind() == Kind::File {
+                files.extend(claim.id.path());
+            }
+        }
+        read_declared(host, scope, files.into_iter(), keep_named);
+    }
+    // A file that is kept because of a reference keeps the paths that it names in turn.
+    let mut unread: Vec<usize> = (0..orphans.len()).collect();
+    while let Some(index) = unread.pop() {
+        let orphan = &orphans[index];
         let Some((path, text)) = orphan.id.path().zip(kept_text(host, orphan)) else { continue };
         // The ledger forgets a file that it keeps for good, so the next prune could not tell.
         let is_permanent = orphan.retention.as_ref().is_some_and(|kept| kept.is_permanent);
-        let retention = Retention {
-            reason: format!("{} is kept and refers to it", orphan.label),
-            is_permanent,
-        };
-        retentions.extend(
-            candidates
-                .referenced_by(&path, &text)
-                .filter(|other| *other != index)
-                .map(|other| (other, retention.clone())),
-        );
-    }
-    for task in deployment.declared_tasks() {
-        let files = task.claims.iter().filter(|claim| {
-            claim.managed_properties.content
-                && deployment
-                    .resources
-                    .get(&claim.id)
-                    .is_some_and(|entry| entry.kind() == Kind::File)
-        });
-        let retention =
-            Retention::temporary(format!("a file of the task `{}` refers to it", task.name));
-        read_declared(host, scope, files.filter_map(|claim| claim.id.path()), |path, text| {
-            let referenced = candidates.referenced_by(path, text);
-            retentions.extend(referenced.map(|other| (other, retention.clone())));
-        });
-    }
-    for (index, retention) in retentions {
-        orphans[index].retention = Some(retention);
+        let reason = format!("{} is kept and refers to it", orphan.label);
+        for other in scanner.named_in(&text, &path) {
+            if orphans[other].retention.is_none() {
+                orphans[other].retention = Some(Retention { reason: reason.clone(), is_permanent });
+                unread.push(other);
+            }
+        }
     }
 }
 

@@ -6,7 +6,6 @@ mod firewall;
 mod other_owners;
 mod packages;
 mod paths;
-mod references;
 mod reused_trees;
 mod services;
 mod settings;

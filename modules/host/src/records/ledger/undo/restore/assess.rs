@@ -1,13 +1,13 @@
 //! Finds out what reverting each resource would do, without changing anything.
 
-use super::references::NewPaths;
 use super::{Obstacle, Restorer, reused_trees};
 use crate::records::ledger::model::{Ledger, to_path};
+use crate::records::ledger::named_paths::PathScanner;
 use crate::records::ledger::owners::OtherOwners;
 use crate::records::ledger::removal_check::{is_last_copy, needed_by, package_that_needs};
 use crate::records::ledger::storage;
 
-use crate::records::ledger::undo::history::{Group, ResourceHistory};
+use crate::records::ledger::undo::history::{Group, History, ResourceHistory};
 use crate::records::ledger::undo::holds::{Assessment, DiscardedContent, Item, LostContent};
 use crate::records::ledger::undo::model::{CONTENT_FIELD, CopySource, Fields, State, field};
 use crate::records::ledger::undo::observe::MAX_FILE_BYTES;
@@ -36,9 +36,17 @@ struct Assessor<'a, 'r> {
     /// The users to remove, by their home directories.
     new_homes: HashMap<PathBuf, &'a Resource>,
     mount_points: Vec<&'a str>,
-    new_paths: NewPaths<'a>,
+    new_paths: PathScanner<&'a Resource>,
     /// The size of the contents that the undo can still back up.
     backup_bytes: u64,
+}
+
+/// Returns a scanner for the paths that the runs to revert have created.
+fn new_paths(history: &History) -> PathScanner<&Resource> {
+    let new = history.resources.iter().filter(|(_, changes)| changes.original_state().is_none());
+    PathScanner::new(
+        new.filter_map(|(resource, _)| Some((resource.name_of(Kind::File)?, resource))),
+    )
 }
 
 impl Restorer<'_> {
@@ -58,7 +66,7 @@ impl Restorer<'_> {
             kept_packages: new_packages.filter(|_| !request.context.removes_packages).collect(),
             accounts: HashMap::new(),
             new_homes: HashMap::new(),
-            new_paths: NewPaths::of(history),
+            new_paths: new_paths(history),
             mount_points: history
                 .resources
                 .keys()
@@ -289,7 +297,7 @@ impl<'a> Assessor<'a, '_> {
             return;
         }
         let Ok(text) = std::fs::read_to_string(path) else { return };
-        item.references = self.new_paths.named_in(&text, path);
+        item.references = self.new_paths.named_in(&text, path).into_iter().cloned().collect();
         if !item.is_removal
             && (has_private_key(text.as_bytes()) || text.contains(CERTIFICATE_MARKER))
         {
