@@ -338,3 +338,73 @@ fn a_local_task_of_another_host_sees_what_was_planned_for_localhost() {
     project.run(0, "apply plan.json");
     assert_eq!([project.lines("keys/a"), project.lines("keys/b")], [["key"], ["key"]]);
 }
+
+const EXECUTE: &str = "command: touch executed, check_mode: false";
+
+/// Returns task lists in which `condition` enables something that creates the file `executed`.
+/// `source` is a task without its braces, and registers `r`.
+fn enabled_by(source: &str, condition: &str) -> Vec<String> {
+    let first = format!("{{{source}, register: r}}\n    -");
+    vec![
+        format!("{first} {{{EXECUTE}, when: {condition}}}"),
+        format!("{first} {{{EXECUTE}, changed_when: false, when: {condition}}}"),
+        format!(
+            "{first} {{set_fact: {{go: '{{{{ {condition} }}}}'}}}}\n    - {{{EXECUTE}, when: go}}"
+        ),
+        format!("{first} {{include_tasks: included.yaml, when: {condition}}}"),
+        format!(
+            "{first} {{debug: {{msg: \"{{{{ lookup('pipe', 'touch executed') }}}}\"}}, when: {condition}}}"
+        ),
+        format!("{first} {{assert: {{that: {condition}}}}}\n    - {{{EXECUTE}}}"),
+        format!("{first} {{meta: end_host, when: not {condition}}}\n    - {{{EXECUTE}}}"),
+        format!("{first} {{block: [{{fail: , when: {condition}}}], rescue: [{{{EXECUTE}}}]}}"),
+        format!(
+            "{first} {{ping: , changed_when: {condition}, notify: h}}\n  handlers: [{{name: h, {EXECUTE}}}]"
+        ),
+    ]
+}
+
+/// Asserts that only the apply of a saved plan creates the file `executed`.
+#[track_caller]
+fn assert_only_the_apply_executes(tasks: &str, options: &str) {
+    let project = Project::with_tasks(&format!("\n    - {tasks}"));
+    project.write("included.yaml", format!("- {{{EXECUTE}}}"));
+    project.write("settings", "old\n");
+    let plan = project.run(0, format!("plan --out plan.json {options}").trim());
+    assert!(!project.path("executed").exists(), "{tasks}\n{plan}");
+    let applied = project.run(0, "apply plan.json");
+    assert!(project.path("executed").exists(), "{tasks}\n{applied}");
+}
+
+#[test]
+fn a_predicted_result_enables_nothing_in_a_plan() {
+    let stat = "copy: {dest: new, content: x}}\n    - {stat: {path: new}";
+    for (source, condition) in [("command: 'true'", "r.changed"), (stat, "r.stat.exists")] {
+        for tasks in enabled_by(source, condition) {
+            assert_only_the_apply_executes(&tasks, "");
+        }
+    }
+    let notified = format!("{{raw: 'true', notify: h}}\n  handlers: [{{name: h, {EXECUTE}}}]");
+    assert_only_the_apply_executes(&notified, "");
+}
+
+#[test]
+fn an_observed_result_enables_nothing_in_a_plan() {
+    for tasks in enabled_by("command: cat settings, changed_when: false", "r.stdout == \"old\"") {
+        assert_only_the_apply_executes(&tasks, "--observe");
+    }
+}
+
+#[test]
+fn a_result_that_check_mode_shares_still_enables_a_query() {
+    let project = Project::with_tasks(
+        "
+    - {command: 'true', register: r}
+    - assert: {that: r.changed}
+    - copy: {dest: other, content: x}
+    - {stat: {path: site.yaml}, register: r}
+    - {command: touch executed, check_mode: false, changed_when: false, when: r.stat.exists}",
+    );
+    project.run(0, "plan");
+    assert!(project.path("executed").exists());
+}

@@ -9,6 +9,7 @@ mod package_lists;
 mod package_names;
 pub(crate) mod path_serialization;
 mod plausibility;
+mod reads;
 mod searches;
 mod units;
 
@@ -64,6 +65,9 @@ pub struct Overlay {
     /// The cached results of searches since the last change.
     #[serde(skip)]
     pub(crate) searches: Vec<searches::CachedSearch>,
+    /// Whether the current module has read what an earlier task has only planned.
+    #[serde(skip)]
+    pub(crate) reads: reads::ReadWatch,
     /// True if a task in the plan changes, or may change, something.
     pub is_begun: bool,
 }
@@ -145,7 +149,7 @@ impl Overlay {
 
     /// Returns the predicted state of a resource.
     pub(crate) fn state(&self, kind: &str, name: &str) -> Option<&Value> {
-        self.states.get(&(kind.to_string(), name.to_string()))
+        self.states.get(&(kind.to_string(), name.to_string())).inspect(|_| self.reads.record())
     }
     /// Returns the name and predicted state of every resource of a kind.
     pub fn states_of<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (&'a str, &'a Value)> {
@@ -153,7 +157,7 @@ impl Overlay {
             .states
             .range((kind.to_string(), String::new())..)
             .take_while(move |((k, _), _)| k == kind);
-        all.map(|((_, name), state)| (name.as_str(), state))
+        all.inspect(|_| self.reads.record()).map(|((_, name), state)| (name.as_str(), state))
     }
     /// Stores the predicted state of a resource.
     pub(crate) fn set_state(&mut self, kind: &str, name: &str, state: Value) {
@@ -398,6 +402,21 @@ impl Overlay {
 
     /// Looks up a resolved path in the overlay.
     pub(crate) fn lookup(&self, path: &Path) -> OverlayEntry<'_> {
+        let entry = self.find_entry(path);
+        if !matches!(entry, OverlayEntry::Untracked) {
+            self.reads.record();
+        }
+        entry
+    }
+
+    /// Returns true if the current module has read something that an earlier task has only planned,
+    /// and starts watching for the next module.
+    #[doc(hidden)]
+    pub fn take_has_been_read(&self) -> bool {
+        self.reads.take()
+    }
+
+    fn find_entry(&self, path: &Path) -> OverlayEntry<'_> {
         if self.nodes.is_empty() {
             return OverlayEntry::Untracked;
         }
@@ -475,6 +494,7 @@ impl Overlay {
                 continue;
             }
             let Some(name) = path.file_name().map(OsStr::to_os_string) else { continue };
+            self.reads.record();
             if node.is_some() {
                 names.insert(name)
             } else {

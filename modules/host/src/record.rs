@@ -296,6 +296,7 @@ impl Host {
         }
         if !self.live {
             self.overlay.pending.add_change(&change);
+            self.overlay.reads.stop();
         }
         if !self.live && change.starts_service() {
             self.overlay.add_possible_creator(

@@ -310,11 +310,20 @@ pub struct Completion {
     /// True if only the agent's memory has what the request has declared, so a reboot would lose it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unjournalled: bool,
+    /// True if the response rests on changes that earlier tasks have only planned.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uses_planned_state: bool,
 }
 
 impl From<Response> for Completion {
     fn from(response: Response) -> Completion {
-        Completion { response, answer: None, undo_failure: None, is_unjournalled: false }
+        Completion {
+            response,
+            answer: None,
+            undo_failure: None,
+            is_unjournalled: false,
+            uses_planned_state: false,
+        }
     }
 }
 

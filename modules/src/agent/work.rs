@@ -142,7 +142,9 @@ pub(super) fn handle_request(
         // Check mode and drift checks produce no plan to review.
         let is_for_review = matches!(request.mode, Mode::Plan { .. });
         let lacks_step = request.is_live() && request.record.is_some() && request.step.is_none();
+        host.overlay().take_has_been_read();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
+        let uses_planned_state = is_for_review && host.overlay().take_has_been_read();
         if is_for_review {
             removal_size::add_file_counts(&mut response.changes);
         }
@@ -152,7 +154,7 @@ pub(super) fn handle_request(
                 .warnings
                 .push(format!("if this run is interrupted, it cannot be resumed: {why}"));
         }
-        Completion { is_unjournalled, ..response.into() }
+        Completion { is_unjournalled, uses_planned_state, ..response.into() }
     };
     host.lift_restriction();
     end_undo_recording(host, &mut completion);

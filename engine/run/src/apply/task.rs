@@ -68,12 +68,17 @@ pub(crate) async fn run_task(
     slot: &QueueSlot,
     snapshot: &QueueSnapshot,
 ) -> Result<Option<Status>, RolledBack> {
-    let depends_on_check_mode = run.fleet.prediction.as_ref().is_some_and(|prediction| {
-        prediction.task_depends_on_check_mode(&step.path, step.context.handler)
+    let restriction = run.fleet.prediction.as_ref().map(|prediction| {
+        prediction.restriction_of_task(
+            host,
+            &step.path,
+            &step.context.sections,
+            step.context.handler,
+        )
     });
     let executed_before = run.fleet.executed_lookup_count();
-    let result = prediction::track_check_mode_dependence(
-        depends_on_check_mode,
+    let result = prediction::track_restriction(
+        restriction.unwrap_or_default(),
         run_and_commit(run, batch, step, host, slot, snapshot),
     )
     .await;
@@ -140,7 +145,7 @@ async fn run_and_commit(
         true => Box::pin(include::request_include(&ctx, step, host)).await,
         false => ctx.run_loop().await,
     };
-    check_mode_dependence::propagate(&ctx, step);
+    check_mode_dependence::propagate(&ctx, step, &outcome);
     let outcome = ctx.redact_outcome(outcome);
     ctx.publish_effects(&outcome);
     let has_started = ctx.start().await;
@@ -185,6 +190,7 @@ async fn run_and_commit(
     if run.mode.is_apply() && batch.has_serial() {
         Box::pin(abandoned_waves::record_task(&ctx, step, &outcome)).await;
     }
+    check_mode_dependence::commit_registered(&ctx);
     let continues = apply_outcome(&ctx, step, outcome, elapsed);
     run.finish_journal_steps(host, continues, status == Status::Failed).await;
     run.progress.end_task(host);

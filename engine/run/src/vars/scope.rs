@@ -431,8 +431,12 @@ fn visit_node(
 
 impl Scope for VariableSources {
     fn lookup(&self, name: &str) -> Option<Binding> {
-        if let Some(prediction) = &self.fleet.prediction {
-            prediction.record_read(name);
+        // A task's own result hides the earlier value of the variable that it registers.
+        let is_own_result = || self.results.as_ref().is_some_and(|own| own.binding(name).is_some());
+        if let Some(prediction) = &self.fleet.prediction
+            && !is_own_result()
+        {
+            prediction.record_read(self.host.as_ref().map(|host| &*host.name), name);
         }
         let defined = magic::lookup(self, name).or_else(|| self.lookup_by_precedence(name));
         defined
@@ -507,11 +511,8 @@ impl Scope for VariableSources {
     /// Returns the variable's version number for the template cache, or `None` to prevent caching.
     fn age(&self, name: &str) -> Option<u64> {
         // A cached rendering would hide from the plan that the variable was read.
-        let is_tracked = self
-            .fleet
-            .prediction
-            .as_ref()
-            .is_some_and(|prediction| prediction.variable_depends_on_check_mode(name));
+        let is_tracked =
+            self.fleet.prediction.as_ref().is_some_and(|prediction| prediction.is_tracked(name));
         (!is_tracked).then(|| self.fleet.variable_version(name))
     }
 

@@ -10,6 +10,7 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
+use crate::vars::prediction::{Restriction, mark_result_as_predicted};
 use formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
@@ -42,6 +43,7 @@ pub(crate) async fn raw(
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
     if !applies_all_changes(ctx, scope)? {
+        mark_result_as_predicted(Restriction::NoExecution);
         // The agent does not see this command, but must not observe later ones as if it had not run.
         let changed_when = ctx.task.changed_when.as_ref().map(|node| node.data());
         if ctx.run.options.observes && !matches!(changed_when, Some(Data::Bool(false))) {

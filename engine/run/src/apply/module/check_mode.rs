@@ -3,15 +3,14 @@
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
-use crate::vars::prediction::must_not_execute;
+use crate::vars::prediction::{Restriction, current_restriction};
 use language::diagnostic::{Diagnostic, Result};
 use plan::event::{Changed, Status};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 
 /// The reason shown when a plan does not execute a task, leaving its result unknown.
-pub(crate) const NOT_IN_CHECK_MODE: &str =
-    "not run in a plan, because it depends on ansible_check_mode";
+pub(crate) const NOT_IN_CHECK_MODE: &str = "not run in a plan, because check mode might not run it";
 
 /// Returns true if the task runs in Ansible's check mode, where results must contain no unknown
 /// values: it does not change its host, and the run is an apply, or a plan that does not simulate
@@ -63,5 +62,10 @@ pub(crate) fn may_change_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Resul
     };
     let type_error =
         |reason| Box::new(Diagnostic::input(format!("`check_mode` {reason}")).at(node.place()));
-    Ok(!bool::from_value(&value).map_err(type_error)? && !must_not_execute())
+    let is_permitted = match current_restriction() {
+        Restriction::None => true,
+        Restriction::NoChanges => ctx.changes_nothing(),
+        Restriction::NoExecution | Restriction::CheckMode => false,
+    };
+    Ok(!bool::from_value(&value).map_err(type_error)? && is_permitted)
 }

@@ -16,7 +16,7 @@ use crate::apply::run::records::ledger::stable_task_id;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::Reviewer;
 use crate::vars::HostScope;
-use crate::vars::prediction::mark_depends_on_check_mode;
+use crate::vars::prediction::{Restriction, mark_depends_on_check_mode, mark_result_as_predicted};
 use contract::module::{Effects, Module};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -319,7 +319,10 @@ pub(crate) async fn send_with_journal_step(
     if may_declare && (has_failed || !is_recorded || may_be_lost || is_delegated) {
         ctx.record_unevaluated();
     }
-    let Completion { mut response, undo_failure, .. } = result?;
+    let Completion { mut response, undo_failure, uses_planned_state, .. } = result?;
+    if !live && ctx.run.mode.predicts_apply() {
+        mark_result_as_predicted(restriction_for_result(module, &response, uses_planned_state));
+    }
     if is_observed && traits.only_runs_program && traits.starts_process && !live {
         // A plan lists its warnings apart from the tasks.
         let name = &ctx.task_info.name;
@@ -376,6 +379,26 @@ pub(crate) async fn send_with_journal_step(
         ctx.run.host_secrets.remember_arguments(ctx.host, &redactor);
     }
     Ok(response)
+}
+
+/// Returns the restriction for the tasks that depend on a simulated module's result, which check mode
+/// may not share.
+fn restriction_for_result(
+    module: &str,
+    response: &Response,
+    uses_planned_state: bool,
+) -> Restriction {
+    let traits = modules::registry::traits(module);
+    // Check mode skips commands, so they neither have output nor report a change.
+    let is_command = traits.only_runs_program && !response.changes.is_empty();
+    if is_command || uses_planned_state && only_reads_own_host(module) {
+        Restriction::NoExecution
+    } else if uses_planned_state || traits.sends_http_request {
+        // On a new host, most tasks build on earlier ones, and check mode reports them as changed too.
+        Restriction::NoChanges
+    } else {
+        Restriction::None
+    }
 }
 
 /// Marks a change that a `check_mode: false` task actually made during the plan. The apply may find
