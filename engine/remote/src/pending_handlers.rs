@@ -4,7 +4,7 @@ use super::agent::{Account, Agent};
 use indexmap::IndexMap;
 use language::diagnostic::Result;
 use protocol::messages::PendingHandler;
-use protocol::wire::{HandlerQuery, Notification, Notifier};
+use protocol::wire::{HandlerOwner, HandlerQuery, Notification, Notifier};
 use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -42,6 +42,8 @@ struct Entry {
     account: Account,
     /// The task that notified a leftover, if it is known.
     notifier: Option<Notifier>,
+    /// The owner of a leftover, if it is known.
+    owner: Option<HandlerOwner>,
     /// True if an earlier run left it and this one has not taken it over.
     is_leftover: bool,
 }
@@ -64,6 +66,7 @@ impl PendingHandlers {
                 handler: handler.clone(),
                 account,
                 notifier: None,
+                owner: None,
                 is_leftover: false,
             });
         }
@@ -99,13 +102,16 @@ impl PendingHandlers {
         if leftovers.is_empty() {
             return Ok(false);
         }
-        // The handshake does not include the notifiers.
-        for Notification { pending, notifier } in agent.query_handlers(&HandlerQuery::List).await? {
+        // The handshake does not include the notifiers and owners.
+        for Notification { pending, notifier, owner } in
+            agent.query_handlers(&HandlerQuery::List).await?
+        {
             if leftovers.contains(&pending) {
                 self.lock().add(Entry {
                     handler: pending,
                     account: account.clone(),
                     notifier,
+                    owner,
                     is_leftover: true,
                 });
             }
@@ -123,6 +129,7 @@ impl PendingHandlers {
             .map(|entry| Notification {
                 pending: entry.handler.clone(),
                 notifier: entry.notifier.clone(),
+                owner: entry.owner.clone(),
             })
             .collect()
     }

@@ -167,16 +167,87 @@ fn a_run_that_ends_with_a_reset_is_recorded() {
 fn pending_handlers_can_be_listed_and_discarded() {
     let task = "{name: Write, command: 'true', notify: [Reload, Restart]}";
     let project = site(&play(&[task, GATE], "{name: Reload, ping: }, {name: Restart, ping: }"));
+    project.write(".engine-project", "shop");
     project.write("hosts", "web ansible_connection=local\ndb ansible_connection=local\n");
     project.run(3, APPLY);
     project.run(1, "handlers discard -i hosts");
     project.run(1, "handlers discard -i hosts --handler Relaod");
-    insta::assert_snapshot!(project.run(0, "handlers discard -i hosts web --handler Reload"), @"web: `Reload` is discarded (notified by `Write` in the play `Web`)");
+    insta::assert_snapshot!(project.run(0, "handlers discard -i hosts web --handler Reload"), @"web: `Reload` is discarded (notified by `Write` in the play `Web` of shop/site.yaml)");
     let json: Vec<serde_json::Value> =
         serde_json::from_str(&project.run(0, &format!("{LIST} --json"))).unwrap();
     assert_eq!(json.len(), 3, "{json:?}");
     project.run(0, "handlers discard -i hosts db --all");
-    insta::assert_snapshot!(project.run(0, LIST), @"web: `Restart` is pending (notified by `Write` in the play `Web`)");
+    insta::assert_snapshot!(project.run(0, LIST), @"web: `Restart` is pending (notified by `Write` in the play `Web` of shop/site.yaml)");
     project.run(0, "handlers discard -i hosts --all");
     insta::assert_snapshot!(project.run(0, LIST), @"No handlers are pending.");
+}
+
+/// A play that writes `NAME.conf`, fails until `NAME.ready` exists, and logs its restart.
+fn service(name: &str) -> String {
+    let write = format!("{{copy: {{dest: './{name}.conf', content: x}}, notify: Restart}}");
+    let gate = format!("{{command: 'test -e {name}.ready'}}");
+    play(&[&write, &gate], &format!("{{name: Restart, shell: 'echo {name} >>log'}}"))
+}
+
+#[test]
+fn it_runs_only_for_its_owner() {
+    for (shop, db) in [
+        ("-i hosts shop.yaml", "-i hosts db.yaml"),
+        (
+            "-i hosts any.yaml -e app=shop --project shop",
+            "-i hosts any.yaml -e app=db --project db",
+        ),
+        ("-i hosts any.yaml -e app=shop", "-i staging any.yaml -e app=db"),
+    ] {
+        let project = site("");
+        project.write("staging", "web ansible_connection=local\n");
+        for (file, name) in [("shop.yaml", "shop"), ("db.yaml", "db"), ("any.yaml", "{{ app }}")] {
+            project.write(file, service(name));
+        }
+        project.write("db.ready", "");
+        project.run(3, &format!("apply --yes {shop}"));
+        // The first apply runs a handler of the same name, and the second has nothing to do.
+        project.run(0, &format!("apply --yes {db}"));
+        project.run(0, &format!("apply --yes {db}"));
+        assert_eq!(project.lines("log"), ["db"], "{shop}");
+        project.write("shop.ready", "");
+        project.run(0, &format!("apply --yes {shop}"));
+        assert_eq!(project.lines("log"), ["db", "shop"], "{shop}");
+        assert_eq!(project.lines(STATE_FILE), [""; 0], "{shop}");
+    }
+}
+
+#[test]
+fn a_handler_without_a_stored_owner_belongs_to_its_run() {
+    let project = site(&service("shop"));
+    project.write("db.yaml", service("db"));
+    project.write("db.ready", "");
+    project.run(3, APPLY);
+    let mut stored: serde_json::Value =
+        serde_json::from_str(&project.lines(STATE_FILE).concat()).unwrap();
+    stored[0].as_object_mut().unwrap().retain(|field, _| field != "owner" && field != "notifier");
+    project.write(STATE_FILE, stored.to_string());
+    project.run(0, "apply --yes -i hosts db.yaml");
+    project.write("shop.ready", "");
+    assert_apply_logs(&project, &["db", "shop"]);
+}
+
+#[test]
+fn a_project_that_imports_its_playbook_runs_it() {
+    let project = site("- import_playbook: shop.yaml\n");
+    project.write("shop.yaml", service("shop"));
+    project.run(3, "apply --yes -i hosts shop.yaml");
+    project.write("shop.ready", "");
+    assert_apply_logs(&project, &["shop"]);
+}
+
+#[test]
+fn it_follows_a_renamed_project() {
+    let project = site(&service("shop"));
+    project.run(3, &format!("{APPLY} --project old"));
+    project.run(0, "project rename -i hosts old new");
+    project.run(1, "handlers discard -i hosts --handler Restart --project old");
+    project.write("shop.ready", "");
+    project.run(0, &format!("{APPLY} --project new"));
+    assert_eq!(project.lines("log"), ["shop"]);
 }

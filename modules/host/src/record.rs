@@ -6,7 +6,7 @@ use crate::{Host, normalize_path};
 use protocol::change::Change;
 use protocol::ledger::Resource;
 use protocol::model::kind::Kind;
-use protocol::wire::Notifier;
+use protocol::wire::{HandlerOwner, Notifier};
 use std::collections::HashMap;
 use std::hash::BuildHasher;
 use std::path::Path;
@@ -232,9 +232,14 @@ impl Host {
         self.persist_pending_handlers();
     }
 
-    /// Sets the task that is stored with the pending handlers of this module run.
+    /// Sets the task and the owner that are stored with the pending handlers of this module run.
     #[doc(hidden)]
-    pub fn set_notifier(&mut self, notifier: Option<Notifier>) {
+    pub fn set_handler_origin(
+        &mut self,
+        notifier: Option<Notifier>,
+        owner: Option<Box<HandlerOwner>>,
+    ) {
+        owner.into_iter().for_each(|owner| self.memory.module_run.set(*owner));
         notifier.into_iter().for_each(|notifier| self.memory.module_run.set(notifier));
     }
 
@@ -244,8 +249,9 @@ impl Host {
         let handlers = std::mem::take(&mut self.owes);
         if self.live && !handlers.is_empty() {
             let notifier = self.memory.module_run.get::<Notifier>();
+            let owner = self.memory.module_run.get::<HandlerOwner>();
             let written = pending_handlers::file_path()
-                .map(|file| pending_handlers::add(&file, &handlers, notifier));
+                .map(|file| pending_handlers::add(&file, &handlers, notifier, owner));
             if let Some(Err(why)) = written {
                 self.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
             }

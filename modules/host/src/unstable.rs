@@ -13,6 +13,7 @@ pub use crate::records::ledger::adoption::Adoption;
 pub use crate::records::ledger::drift::DriftScope;
 pub use crate::records::ledger::environment_values::EnvironmentValues;
 pub use crate::records::ledger::generations::{Generation, RunOutcome};
+pub use crate::records::ledger::handler_owners::handle_handler_query;
 pub use crate::records::ledger::journal::encryption::RecordKeys;
 pub use crate::records::ledger::loop_item::LoopItem;
 pub use crate::records::ledger::queries::{covers_orphan, ledger_query};
@@ -31,5 +32,4 @@ pub use crate::records::ledger::undo::rollout::{Rollout, ServiceHealth, ServiceI
 pub use crate::records::ledger::verdict::Verdict;
 pub use crate::services::systemd::inputs::UnitInputs;
 pub use crate::state_files::failed_attempts::{Attempt, AttemptKey};
-pub use crate::state_files::handler_queries::handle_handler_query;
 pub use crate::system::mount_options::warn_about_undeclared_restrictions;

@@ -377,7 +377,7 @@ pub struct PendingHandler {
     /// The name or topic that was notified.
     pub handler: String,
     /// The run whose journal records the notification, so that resuming that run notifies the
-    /// handler again; empty if there is none.
+    /// handler again. If there is none, this is not the ID of any run.
     #[serde(default)]
     pub run: String,
 }

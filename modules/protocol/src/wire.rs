@@ -15,7 +15,7 @@ use crate::messages::{
     RollbackState, RunIdentity, SmallBlob, Status, UndeclaredResources, bytes,
 };
 pub use encoded::Encoded;
-pub use handlers::{HandlerQuery, Notification, Notifier};
+pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier};
 pub use request::{
     Inspection, LedgerQuery, Mode, Operation, Permission, Request, Secrets, Session,
 };

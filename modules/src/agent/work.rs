@@ -369,6 +369,7 @@ fn execute_request(
         python_candidates,
         notified_handlers,
         notifier,
+        handler_owner,
         has_secrets,
         is_result_unused,
         is_before_any_change,
@@ -394,7 +395,7 @@ fn execute_request(
     host.set_python_candidates(python_candidates);
     tracked.into_iter().for_each(|task| host.track(task));
     host.owes = notified_handlers;
-    host.set_notifier(notifier);
+    host.set_handler_origin(notifier, handler_owner);
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = has_secrets;
     host.set_has_gaps(unknown_source.is_some());
@@ -596,7 +597,7 @@ fn start_async_job(find: ModuleLookup, host: &mut Host, mut request: Request) ->
     host.begin_module_run(request.is_live(), request.environment.clone());
     // The job itself might record its handlers only after they have run.
     host.owes = std::mem::take(&mut request.notified_handlers);
-    host.set_notifier(request.notifier.take());
+    host.set_handler_origin(request.notifier.take(), request.handler_owner.take());
     let started = Job::from_request(host, released::job_request(request)).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.

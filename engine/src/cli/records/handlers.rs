@@ -16,7 +16,7 @@ use terminal::output::{print, print_json};
 /// List or discard pending handlers.
 ///
 /// A handler is pending if an apply notified it, but ended before the handler had succeeded. The
-/// next apply runs it after the task that notified it.
+/// project's next apply runs it after the task that notified it.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Handlers {
     #[command(subcommand)]
@@ -45,6 +45,9 @@ struct CommonOptions {
     /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN", default_value = "all")]
     pattern: String,
+    /// Select only the handlers of this project, as shown by `engine handlers list`
+    #[arg(long, value_name = "NAME")]
+    project: Option<String>,
     /// Print the output as JSON
     #[arg(long)]
     json: bool,
@@ -62,6 +65,7 @@ struct Row<'a> {
     play: &'a str,
     handler: &'a str,
     task: Option<&'a str>,
+    project: Option<&'a str>,
 }
 
 impl Handlers {
@@ -79,7 +83,9 @@ impl Handlers {
         let process = async |stored: language::diagnostic::Result<StoredHandlers>| {
             let mut stored = stored?;
             stored.notifications.retain(|entry| {
+                let project = entry.owner.as_ref().map(|owner| &owner.project);
                 selected.contains(&entry.pending.host)
+                    && (options.project.is_none() || options.project.as_ref() == project)
                     && (selects_all || names.contains(&entry.pending.handler))
             });
             if discards && !stored.notifications.is_empty() {
@@ -126,19 +132,23 @@ fn rows_of(stored: &StoredHandlers) -> impl Iterator<Item = Row<'_>> {
         play: &entry.pending.play,
         handler: &entry.pending.handler,
         task: entry.notifier.as_ref().map(|notifier| notifier.task.as_str()),
+        project: entry.owner.as_ref().map(|owner| owner.project.as_str()),
     })
 }
 
 impl Row<'_> {
     fn to_json(&self) -> serde_json::Value {
-        let Row { host, user, play, handler, task } = self;
-        serde_json::json!({"host": host, "user": user, "play": play, "handler": handler, "task": task})
+        let Row { host, user, play, handler, task, project } = self;
+        serde_json::json!({"host": host, "user": user, "play": play, "handler": handler, "task": task, "project": project})
     }
 
     fn to_line(&self, state: &str) -> String {
-        let Row { host, play, handler, task, .. } = self;
+        let Row { host, play, handler, task, project, .. } = self;
         let task = task.map(|task| format!(" by `{task}`")).unwrap_or_default();
-        let line = format!("{host}: `{handler}` is {state} (notified{task} in the play `{play}`)");
+        let project = project.map(|project| format!(" of {project}")).unwrap_or_default();
+        let line = format!(
+            "{host}: `{handler}` is {state} (notified{task} in the play `{play}`{project})"
+        );
         format!("{}\n", escape_single_line(&line))
     }
 }

@@ -67,7 +67,7 @@ impl Packages<'_> {
         for task in tasks {
             task.beginning.into_iter().for_each(PendingJournalEntry::write);
             if let Some(file) = pending_handlers::file_path().filter(|_| !task.owes.is_empty())
-                && let Err(why) = pending_handlers::add(&file, &task.owes, None)
+                && let Err(why) = pending_handlers::add(&file, &task.owes, None, None)
             {
                 self.host.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
             }

@@ -17,6 +17,7 @@ pub(crate) mod drift;
 pub(crate) mod environment_values;
 mod final_state;
 pub(crate) mod generations;
+pub(crate) mod handler_owners;
 mod ids;
 pub mod journal;
 pub(crate) mod loop_item;

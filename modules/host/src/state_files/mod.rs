@@ -2,7 +2,6 @@
 
 pub mod applied_plans;
 pub(crate) mod failed_attempts;
-pub(crate) mod handler_queries;
 pub(crate) mod journal_files;
 pub mod leftovers;
 pub mod pending_handlers;

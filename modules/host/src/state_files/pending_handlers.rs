@@ -6,8 +6,9 @@
 //! merged into the file once it is equally large, and at the end of the run.
 
 use crate::state_files::store;
+use protocol::ledger::TaskOwner;
 use protocol::messages::PendingHandler;
-use protocol::wire::{Notification, Notifier};
+use protocol::wire::{HandlerOwner, Notification, Notifier};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
@@ -37,16 +38,20 @@ pub fn file_path() -> Option<PathBuf> {
 /// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none
 /// and a notice, and is renamed as damaged if `may_modify` is true.
 pub fn load(may_modify: bool) -> Vec<PendingHandler> {
+    load_notifications(may_modify).into_iter().map(|notification| notification.pending).collect()
+}
+
+/// Like [`load`], with each handler's notifier and owner.
+pub(crate) fn load_notifications(may_modify: bool) -> Vec<Notification> {
     let Some(file) = file_path() else { return Vec::new() };
-    let notifications = read(&file).unwrap_or_else(|why| {
+    read(&file).unwrap_or_else(|why| {
         let why = format!("the handlers left pending by earlier runs are unknown: {why}");
         // Report the problem even if the file cannot be moved.
         if !may_modify || store::rename_as_damaged(&file, &why).is_err() {
             store::queue_notice(why);
         }
         Vec::new()
-    });
-    notifications.into_iter().map(|notification| notification.pending).collect()
+    })
 }
 
 /// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and
@@ -58,10 +63,13 @@ pub(crate) fn add(
     file: &Path,
     handlers: &[PendingHandler],
     notifier: Option<&Notifier>,
+    owner: Option<&HandlerOwner>,
 ) -> Result<(), String> {
-    let notifications = handlers
-        .iter()
-        .map(|pending| Notification { pending: pending.clone(), notifier: notifier.cloned() });
+    let notifications = handlers.iter().map(|pending| Notification {
+        pending: pending.clone(),
+        notifier: notifier.cloned(),
+        owner: owner.cloned(),
+    });
     update(file, Update::Add(notifications.collect()))
 }
 
@@ -71,6 +79,21 @@ pub(crate) fn add(
 /// Returns the path and the OS error.
 pub fn remove(file: &Path, done: &[PendingHandler]) -> Result<(), String> {
     update(file, Update::Remove(done.to_vec()))
+}
+
+/// Assigns the handlers that a project has left for a host to the project `to`.
+pub(crate) fn move_to_project(from: &TaskOwner, to: &str) -> Result<(), String> {
+    let Some(file) = file_path().filter(|_| from.project != to) else { return Ok(()) };
+    let moved = load_notifications(false).into_iter().filter_map(|mut handler| {
+        let owner = handler.owner.as_mut()?;
+        if owner.project != from.project || handler.pending.host != from.host {
+            return None;
+        }
+        (owner.project, owner.clone_id) = (to.to_owned(), None);
+        Some(handler)
+    });
+    let moved: Vec<Notification> = moved.collect();
+    if moved.is_empty() { Ok(()) } else { update(&file, Update::Add(moved)) }
 }
 
 /// Merges the log, if there is one, into the file.
@@ -86,7 +109,7 @@ fn log_path(file: &Path) -> PathBuf {
     file.with_extension("log")
 }
 
-pub(super) fn read(file: &Path) -> Result<Vec<Notification>, String> {
+pub(crate) fn read(file: &Path) -> Result<Vec<Notification>, String> {
     // The log comes first, in case another agent is merging it. Applying it twice does no harm.
     let updates = read_log(file)
         .map_err(|error| format!("{} cannot be read: {error}", log_path(file).display()))?;
@@ -111,22 +134,21 @@ fn read_log(file: &Path) -> io::Result<Vec<Update>> {
 /// Applies additions and removals to `handlers`, keeping their order and dropping duplicates.
 fn apply_updates(handlers: &mut Vec<Notification>, updates: Vec<Update>) {
     let mut order = Vec::new();
-    let mut notifiers = HashMap::new();
+    let mut latest = HashMap::new();
     for update in [Update::Add(std::mem::take(handlers))].into_iter().chain(updates) {
         match update {
             Update::Add(added) => {
-                for Notification { pending, notifier } in added {
-                    order.push(pending.clone());
-                    notifiers.insert(pending, notifier);
+                for notification in added {
+                    order.push(notification.pending.clone());
+                    latest.insert(notification.pending.clone(), notification);
                 }
             }
             Update::Remove(removed) => {
-                removed.iter().for_each(|handler| _ = notifiers.remove(handler))
+                removed.iter().for_each(|handler| _ = latest.remove(handler))
             }
         }
     }
-    let remaining = order.iter().filter_map(|pending| notifiers.remove_entry(pending));
-    handlers.extend(remaining.map(|(pending, notifier)| Notification { pending, notifier }));
+    handlers.extend(order.iter().filter_map(|pending| latest.remove(pending)));
 }
 
 /// Stores an update under the directory's lock: rewrites a small file, or appends to the log of a
@@ -185,8 +207,8 @@ mod tests {
         let file = dir.path().join("engine/handlers.json");
         remove(&file, &[owed("none")]).expect("nothing to do");
         assert!(!file.exists());
-        add(&file, &[owed("a"), owed("b")], None).expect("written");
-        add(&file, &[owed("a")], None).expect("written");
+        add(&file, &[owed("a"), owed("b")], None, None).expect("written");
+        add(&file, &[owed("a")], None, None).expect("written");
         let read = |file: &Path| store::read::<Vec<PendingHandler>>(file).expect("whole");
         assert_eq!(read(&file), [owed("a"), owed("b")]);
         remove(&file, &[owed("a")]).expect("written");
@@ -194,7 +216,7 @@ mod tests {
         remove(&file, &[owed("b")]).expect("written");
         assert!(!file.exists(), "nothing is left behind");
         std::fs::write(&file, "{").expect("written");
-        add(&file, &[owed("c")], None).expect("a damaged file is set aside");
+        add(&file, &[owed("c")], None, None).expect("a damaged file is set aside");
         assert_eq!(read(&file), [owed("c")]);
     }
 
@@ -204,11 +226,11 @@ mod tests {
         let file = dir.path().join("handlers.json");
         let all: Vec<PendingHandler> =
             (0..300).map(|number| owed(&format!("Reload {number}"))).collect();
-        add(&file, &all[..200], None).expect("written");
+        add(&file, &all[..200], None, None).expect("written");
         let before = fs::read(&file).expect("written");
-        all[200..]
-            .iter()
-            .for_each(|handler| add(&file, std::slice::from_ref(handler), None).expect("appended"));
+        all[200..].iter().for_each(|handler| {
+            add(&file, std::slice::from_ref(handler), None, None).expect("appended")
+        });
         assert_eq!(fs::read(&file).expect("written"), before);
 
         OpenOptions::new()

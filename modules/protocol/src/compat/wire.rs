@@ -193,6 +193,7 @@ impl From<messages::Request> for Request {
             record: request.record,
             notified_handlers: request.owes,
             notifier: None,
+            handler_owner: None,
             has_secrets: request.secret,
             redacted_content: request.covered.as_deref().map(read_text),
             placeholder_cause: request.gaps,

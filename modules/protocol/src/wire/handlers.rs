@@ -24,6 +24,23 @@ pub struct Notifier {
     pub project: Option<String>,
 }
 
+/// The owner of a pending handler, identified as the owner of a resource is. Only its runs may run
+/// or clear the handler, because other owners may use the same play and handler names.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HandlerOwner {
+    /// The project's name.
+    pub project: String,
+    /// The project's clone, if the name is only that of a directory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clone_id: Option<String>,
+    /// The repository and file of the play, if other projects can share it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub playbook: Option<String>,
+    /// The sources of the inventory. Empty if unknown.
+    pub inventory: Vec<String>,
+}
+
 /// A pending handler as a host stores it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notification {
@@ -33,4 +50,7 @@ pub struct Notification {
     /// The last task that notified it; `None` for a prune, and in files of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifier: Option<Notifier>,
+    /// Its owner; `None` in files of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<HandlerOwner>,
 }

@@ -1,6 +1,6 @@
 //! The controller's request to run a module, or another operation on a host.
 
-use super::{Encoded, Notifier};
+use super::{Encoded, HandlerOwner, Notifier};
 use crate::change::{Change, ResourcePattern};
 use crate::ledger::{Task, TaskMetadata};
 use crate::messages::{
@@ -83,6 +83,9 @@ pub struct Request {
     /// The task to store with those handlers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifier: Option<Notifier>,
+    /// The owner to store with those handlers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handler_owner: Option<Box<HandlerOwner>>,
     /// The run under which undo data is kept: a `host::ledger::undo::UndoRecording`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo_recording: Option<Encoded>,
@@ -281,6 +284,7 @@ impl Request {
             source: None,
             notified_handlers: Vec::new(),
             notifier: None,
+            handler_owner: None,
             undo_recording: None,
             has_secrets: false,
             secrets: Secrets::default(),

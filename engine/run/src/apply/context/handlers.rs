@@ -54,11 +54,13 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Makes the host store this task with the request's pending handlers.
+    /// Makes the host store this task and its owner with the request's pending handlers.
     pub(crate) fn attach_notifier(&self, request: &mut Request) {
-        if !request.notified_handlers.is_empty()
-            && let Some(key) = self.notifier_key()
-        {
+        if request.notified_handlers.is_empty() {
+            return;
+        }
+        request.handler_owner = self.run.handler_owner();
+        if let Some(key) = self.notifier_key() {
             let (task, project) = (self.task_info.name.clone(), self.run.options.project.clone());
             request.notifier = Some(Notifier { key: key.to_string(), task, project });
         }
@@ -87,12 +89,16 @@ impl TaskContext<'_> {
         // before then, that notification is lost.
         let names =
             self.notified_handlers(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
-        let run = if is_journalled { self.run.journal_run_id() } else { "" };
+        // A resumed run does not replay a step that is not journalled, so the record must not have
+        // the run's ID. It must still differ from the records of other runs, which may have other
+        // owners.
+        let run = self.run.journal_run_id();
+        let run = if is_journalled { run.to_owned() } else { format!("{run}-unjournalled") };
         let to_pending = |handler| PendingHandler {
             host: self.host.to_string(),
             play: self.batch.instance.name.clone(),
             handler,
-            run: run.to_owned(),
+            run: run.clone(),
         };
         names.map(to_pending).collect()
     }

@@ -43,7 +43,9 @@ impl Batch {
             }
         }
 
-        notified_hosts.iter().for_each(|host| self.notify_pending(run, host, step));
+        for host in &notified_hosts {
+            self.notify_pending(run, host, step).await;
+        }
         super::prune_points::prune(run, self, Some(step), &notified_hosts).await;
         all_hosts.iter().for_each(|host| run.records.source.count_flush(host));
         let hosts: Vec<Arc<str>> =

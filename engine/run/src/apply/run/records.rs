@@ -3,6 +3,7 @@
 pub(crate) mod commit;
 mod former_inventories;
 pub(crate) mod former_names;
+pub(crate) mod handler_owners;
 pub(crate) mod journal;
 mod keys;
 pub(crate) mod ledger;

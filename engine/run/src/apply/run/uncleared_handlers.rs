@@ -8,6 +8,7 @@ use formats::shell::quoted;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::event::Event;
 use protocol::messages::PendingHandler;
+use protocol::wire::HandlerOwner;
 use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
@@ -30,7 +31,7 @@ impl Run {
                     pending.handler
                 ));
                 warning.notes.extend(errors.get(&host).cloned().flatten());
-                self.warn(warning.hint(discard_hint(&pending)));
+                self.warn(warning.hint(discard_hint(&pending, self.handler_owner().as_deref())));
             }
         }
     }
@@ -59,10 +60,12 @@ impl Run {
 }
 
 /// Returns the hint that names the command to discard a pending handler.
-pub(crate) fn discard_hint(pending: &PendingHandler) -> String {
+pub(crate) fn discard_hint(pending: &PendingHandler, owner: Option<&HandlerOwner>) -> String {
+    let project = owner.map(|owner| format!(" --project {}", quoted(&owner.project)));
     format!(
-        "to discard it, run `engine handlers discard -i INVENTORY {} --handler {}`",
+        "to discard it, run `engine handlers discard -i INVENTORY {} --handler {}{}`",
         quoted(&pending.host),
-        quoted(&pending.handler)
+        quoted(&pending.handler),
+        project.unwrap_or_default()
     )
 }

@@ -13,7 +13,6 @@ use super::source::{InventoryId, may_be_same_inventory};
 use crate::Host;
 use crate::files::private_text::TextSource;
 use crate::overlay::OverlayEntry;
-use crate::state_files::pending_handlers;
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;
 use protocol::model::kind::Kind;
@@ -335,12 +334,11 @@ impl Ledger {
                 }
             }
         }
-        report.pending_handlers = pending_handlers::load(false);
-        // A run that was killed is not in the history yet, so its project is unknown.
-        report.pending_handlers.retain(|pending| {
-            pending.host == host_name
-                && self.find_run(&pending.run).is_none_or(|run| is_selected(&run.project))
+        let handlers = self.pending_handlers().into_iter().filter(|handler| {
+            handler.pending.host == host_name
+                && handler.owner.as_ref().is_none_or(|owner| is_selected(&owner.project))
         });
+        report.pending_handlers = handlers.map(|handler| handler.pending).collect();
         report.has_records |= !report.pending_handlers.is_empty();
         report
     }

@@ -21,7 +21,7 @@ use protocol::messages::{PendingHandler, Response, Status};
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::wire::{Completion, Encoded, Notifier, Operation, Request};
+use protocol::wire::{Completion, Encoded, HandlerOwner, Notifier, Operation, Request};
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -280,6 +280,7 @@ impl RunLog {
             orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default(),
         );
         host.owes.clone_from(&request.notified_handlers);
+        host.set_handler_origin(None, request.handler_owner.clone());
         host.reviewed.clone_from(&request.reviewed_packages);
         request.access_backup_id.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
         tracked_task(request, (modules.traits)(&request.module), TaskSecrets::default())
@@ -434,7 +435,13 @@ fn leave_handlers_pending(report: &RunReport) -> Result<(), String> {
         task: "undo".into(),
         project: Some(report.run.project.clone()),
     };
-    pending_handlers::add(&file, handlers, Some(&notifier))
+    let owner = HandlerOwner {
+        project: report.run.project.clone(),
+        clone_id: report.run.clone.clone(),
+        playbook: None,
+        inventory: report.scope.inventory.clone(),
+    };
+    pending_handlers::add(&file, handlers, Some(&notifier), Some(&owner))
 }
 
 fn with_answer(response: Response, answer: &impl Serialize) -> Completion {
@@ -507,16 +514,17 @@ fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandl
     else {
         return Vec::new();
     };
-    let belongs_to_project = |pending: &PendingHandler| {
-        ledger.find_run(&pending.run).is_some_and(|run| run.project == report.run.project)
+    let is_own = |owner: &HandlerOwner| {
+        owner.project == report.run.project
+            && (owner.clone_id.is_none() || owner.clone_id == report.run.clone)
+            && report.scope.covers_inventory(&owner.inventory)
     };
-    let mut handlers = pending_handlers::load(false);
-    handlers.retain(|pending| {
-        pending.host == host_run.host
-            && !report.plays.contains(&pending.play)
-            && belongs_to_project(pending)
-    });
+    let handlers = ledger.pending_handlers().into_iter();
     handlers
+        .filter(|handler| handler.owner.as_ref().is_some_and(is_own))
+        .map(|handler| handler.pending)
+        .filter(|pending| pending.host == host_run.host && !report.plays.contains(&pending.play))
+        .collect()
 }
 
 impl Ledger {

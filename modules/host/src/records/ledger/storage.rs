@@ -8,7 +8,7 @@ use super::source::RunScope;
 use super::tracker::{Declaration, size_and_mtime};
 use super::undo;
 use crate::large_content::LargeContent;
-use crate::state_files::store;
+use crate::state_files::{pending_handlers, store};
 use crate::{BlobSource, Host};
 use protocol::ledger::{OwnerOverlap, Run, TaskOwner, UndoneTask};
 use protocol::messages::UndeclaredResources;
@@ -70,7 +70,10 @@ pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<
     store::edit(&file, change, |_| false)?;
     for (from, to) in moved_owners {
         match to {
-            Some(to) => undo::move_store(&from, &to)?,
+            Some(to) => {
+                undo::move_store(&from, &to)?;
+                pending_handlers::move_to_project(&from, &to.project)?;
+            }
             None => undo::delete_store(&from)?,
         }
     }

@@ -4,6 +4,7 @@
 use super::Batch;
 use crate::apply::run::Run;
 use crate::apply::run::notifiers::OutlineStep;
+use crate::apply::run::records::handler_owners::Ownership;
 use crate::apply::run::selection::targeted_resources;
 use crate::apply::run::uncleared_handlers::discard_hint;
 use crate::graph::{Step, StepKind};
@@ -34,7 +35,7 @@ enum Decision {
 impl Batch {
     /// Notifies the handlers that earlier runs left pending and that belong to this flush. Does
     /// nothing unless hosts record pending handlers (`settings.remembers`).
-    pub(crate) fn notify_pending(&self, run: &Run, host: &str, flush: &Step) {
+    pub(crate) async fn notify_pending(&self, run: &Run, host: &str, flush: &Step) {
         if !run.options.records_pending_handlers {
             return;
         }
@@ -45,9 +46,28 @@ impl Batch {
             run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
         let mut leftovers = run.remotes.leftover_handlers(host, &self.instance.name);
         leftovers.retain(|leftover| replayed_run != Some(leftover.pending.run.as_str()));
-        if leftovers.is_empty() {
-            return;
+        let mut candidates = Vec::new();
+        for leftover in leftovers {
+            // The owner is unknown only if a run of an earlier release was killed.
+            let ownership = match &leftover.owner {
+                Some(owner) => Box::pin(run.ownership_of(host, owner)).await,
+                None => Ownership::Own,
+            };
+            tracing::debug!(host, ?ownership, "compared the owner of a pending handler");
+            candidates.push((leftover, ownership));
         }
+        if !candidates.is_empty() {
+            self.place_leftovers(run, host, flush, candidates);
+        }
+    }
+
+    fn place_leftovers(
+        &self,
+        run: &Run,
+        host: &str,
+        flush: &Step,
+        candidates: Vec<(Notification, Ownership)>,
+    ) {
         let (outline, upcoming) = (lock(&self.outline), lock(&run.upcoming_plays));
         let steps = outline.steps_of(host);
         let Some(index) = steps.iter().position(|entry| entry.step.id == flush.id) else { return };
@@ -61,6 +81,19 @@ impl Batch {
             remaining: &steps[index + 1..],
             later_plays: &later_plays,
         };
+        let has_notifying_task = |leftover: &Notification| {
+            let notifier = leftover.notifier.as_ref();
+            notifier.is_some_and(|task| steps.iter().any(|step| step.leads_to(&task.key)))
+        };
+        let mut leftovers: Vec<Notification> = candidates
+            .into_iter()
+            .filter(|(leftover, ownership)| match ownership {
+                Ownership::Own => true,
+                Ownership::Possible => has_notifying_task(leftover),
+                Ownership::Foreign => false,
+            })
+            .map(|(leftover, _)| leftover)
+            .collect();
         // Several runs may have left the same handler. Once it is notified for one of them, it also
         // covers those whose task is unknown.
         leftovers.sort_by_cached_key(|leftover| {
@@ -104,11 +137,7 @@ impl Batch {
         if self.handlers_notified_by(run, name).is_empty() {
             let is_include_skipped = is_task_passed
                 && !key.is_some_and(|key| passed.iter().any(|step| step.has_key(key)));
-            let is_foreign = leftover
-                .notifier
-                .as_ref()
-                .is_some_and(|notifier| notifier.project != run.options.project);
-            return finally(if is_include_skipped || is_foreign || omits_tasks(run) {
+            return finally(if is_include_skipped || omits_tasks(run) {
                 Decision::Keep("this run has not loaded such a handler")
             } else {
                 Decision::Discard
@@ -125,14 +154,15 @@ impl Batch {
     }
 
     fn carry_out(&self, run: &Run, leftover: Notification, decision: &Decision) {
-        let Notification { pending, notifier } = leftover;
+        let hint = discard_hint(&leftover.pending, leftover.owner.as_ref());
+        let Notification { pending, notifier, .. } = leftover;
         let PendingHandler { host, handler: name, .. } = &pending;
         let warning =
             |text: &str| Diagnostic::input(format!("{host}: the handler `{name}` {text}"));
         match decision {
             Decision::Wait => {}
             Decision::Keep(reason) => {
-                run.warn(warning(&format!("stays pending: {reason}")).hint(discard_hint(&pending)));
+                run.warn(warning(&format!("stays pending: {reason}")).hint(hint));
             }
             Decision::Discard => {
                 // The end of the batch clears it.
@@ -147,7 +177,7 @@ impl Batch {
                 if run.resumed_run() != Some(pending.run.as_str()) {
                     run.warn(
                         warning("was notified by an earlier run that ended before running it")
-                            .hint(discard_hint(&pending)),
+                            .hint(hint),
                     );
                 }
                 let handlers = self.handlers_notified_by(run, name);

@@ -64,6 +64,27 @@ impl Run {
         self.find_former_inventories(host, &parts.iter().collect::<Vec<_>>())
     }
 
+    /// Returns true if an inventory that is recorded on a host is this run's, or is unknown.
+    pub(super) async fn is_own_inventory(&self, host: &str, other: &InventoryId) -> bool {
+        let (root, current) = self.inventory_root_and_id();
+        let is_covered = || self.scope_on(host).covers_inventory(other);
+        // The ledger may lack the inventory: a run that was killed has left only its handlers.
+        if is_covered()
+            || self.is_inventory_alias(host, other)
+            || matches!(evidence(root, current, other), Evidence::Strong)
+        {
+            return true;
+        }
+        let parts = self.running_parts(host).await;
+        self.find_former_inventories(host, &parts.iter().collect::<Vec<_>>());
+        is_covered()
+    }
+
+    fn is_inventory_alias(&self, host: &str, other: &[String]) -> bool {
+        let aliases = self.list_variable(host, ALIASES);
+        other.iter().all(|source| aliases.contains(source))
+    }
+
     /// Returns the parts of the record that the running agents keep.
     pub(super) async fn running_parts(&self, host: &str) -> Vec<PartSummary> {
         let mut parts = Vec::new();
@@ -99,16 +120,13 @@ impl Run {
         let recorded: IndexSet<&InventoryId> = recorded.map(|(_, inventory)| inventory).collect();
         let mut former = Vec::new();
         for other in recorded.iter().copied().filter(|other| *other != current) {
-            let aliases = self.list_variable(host, ALIASES);
             // Whoever has used the inventory from this controller would still have it.
             let was_used_here =
                 runs().any(|run| run.inventory == *other && run.by == remote::user_at_machine());
             // An ignored file may exist in another clone.
             let is_private = || other.iter().any(|source| is_ignored(root, source));
             match evidence(root, current, other) {
-                _ if other.iter().all(|source| aliases.contains(source)) => {
-                    former.push(other.clone())
-                }
+                _ if self.is_inventory_alias(host, other) => former.push(other.clone()),
                 Evidence::Strong => former.push(other.clone()),
                 Evidence::Weak if was_used_here && recorded.len() == 1 && !is_private() => {
                     former.push(other.clone())

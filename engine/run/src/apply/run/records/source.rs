@@ -120,6 +120,11 @@ impl RunSource {
         *lock(&self.position) = Position { play_index, ..Position::default() };
     }
 
+    /// Returns the file of the current play, if other projects may share it.
+    pub(super) fn shared_file_of_play(&self) -> Option<String> {
+        self.play_sources().get(lock(&self.position).play_index)?.shared_file.clone()
+    }
+
     pub(crate) fn count_flush(&self, host: &str) {
         *lock(&self.position).flushes_by_host.entry(host.to_owned()).or_default() += 1;
     }
@@ -179,10 +184,9 @@ impl Run {
     /// Returns the source of the task that `host` is running, for the record of `machine`.
     pub(crate) fn task_source(&self, host: &str, machine: &str) -> TaskSource {
         let source = &self.records.source;
-        let play = source.play_sources().get(lock(&source.position).play_index);
         TaskSource {
             inventory: self.inventory_id().clone(),
-            playbook: play.and_then(|play| play.shared_file.clone()),
+            playbook: source.shared_file_of_play(),
             // Such a run may have fewer flushes.
             stage: source.stage(host).filter(|_| !self.selects_tasks()),
             delegator: (host != machine).then(|| host.to_owned()),
