@@ -24,6 +24,7 @@ pub use notifications::NotifyWhen;
 pub use profile_tasks::ProfileTasks;
 pub use python::Callback;
 pub use python::PythonCallbacks;
+pub use python::StopRun;
 pub use slack::Slack;
 pub use smtp::Login;
 pub use timer::Timer;
@@ -31,7 +32,7 @@ pub use timer::Timer;
 use host::clients::http::{self, Request};
 use plan::event::{Event, Notice, Observer};
 use serde_json::{Map, Value as Json};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 use std::time::Duration;
 use terminal::output::eprint;
@@ -95,6 +96,12 @@ impl JobEventEmitter {
     /// Creates an observer that forwards the run's events to `events` without printing anything.
     pub fn new(events: super::ansible::JobEvents) -> JobEventEmitter {
         JobEventEmitter { events, started_tasks: Mutex::default() }
+    }
+
+    /// Sets the host pattern of each play, by the play's name.
+    #[doc(hidden)]
+    pub fn set_host_patterns(&self, patterns: HashMap<String, String>) {
+        self.events.set_play_patterns(patterns);
     }
 
     /// Emits the final `playbook_on_stats` event with the counts per host.

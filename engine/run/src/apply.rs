@@ -76,6 +76,9 @@ impl Run {
         let graphs = self.build_graphs(paths);
         self.report_file_warnings();
         graphs?;
+        if let Some(check) = self.options.plugin_check.filter(|_| !self.mode.is_offline()) {
+            check(paths)?;
+        }
         if self.options.project.is_some() {
             self.note_playbooks(paths);
         }

@@ -7,6 +7,7 @@ pub(crate) mod console;
 pub(crate) mod doc;
 pub(crate) mod inventory;
 pub(crate) mod playbook;
+pub(crate) mod plugin_guard;
 pub(crate) mod program_name;
 pub(crate) mod pull;
 pub(crate) mod settings;

@@ -326,3 +326,85 @@ fn plugins_receive_all_ansible_events() {
         assert_eq!(count(name), times, "{name}:\n{output}{errors}");
     }
 }
+
+const TWO_CHANGES: &str = "- name: Named
+  hosts: all
+  gather_facts: false
+  tasks:
+    - {name: First, copy: {dest: ./first, content: x}}
+    - {name: Second, copy: {dest: ./second, content: x}}
+";
+const COMMANDS: [(&str, &[&str]); 2] = [("ansible-playbook", &[]), ("engine", &["apply", "--yes"])];
+
+fn plugin_with(method: &str) -> String {
+    format!(
+        "import os, sys\nfrom ansible import context\nfrom ansible.plugins.callback import CallbackBase\n\
+         class CallbackModule(CallbackBase):\n    def {method}\n"
+    )
+}
+
+/// Applies `TWO_CHANGES` with each command. Returns whether each succeeded and made the two changes.
+fn outcomes(files: &[(&str, &str)], settings: &[(&str, &str)]) -> [(bool, bool, bool); 2] {
+    COMMANDS.map(|(program, command)| {
+        let workspace = Workspace::new(&[&[("site.yml", TWO_CHANGES)], files].concat());
+        let arguments = [command, &["-i", "a,", "-c", "local", "site.yml"]].concat();
+        let (_, errors, code) = workspace.run(program, &arguments, settings, "");
+        assert_eq!(errors.contains("ENGINE_IGNORE_PLUGIN_ERRORS"), code != 0, "{errors}");
+        let exists = |name| workspace.path().join(name).exists();
+        (code == 0, exists("first"), exists("second"))
+    })
+}
+
+#[test]
+fn a_callback_that_would_change_the_run_stops_it() {
+    for method in [
+        "__init__(self): sys.exit('wrong branch')",
+        "v2_playbook_on_start(self, playbook): sys.exit(1)",
+        "v2_playbook_on_start(self, playbook): os._exit(1)",
+        "v2_playbook_on_start(self, playbook): raise ValueError('no')",
+        "v2_playbook_on_start(self, playbook): playbook.get_plays()[0].tags.append('db')",
+        "v2_playbook_on_start(self, playbook): context.CLIARGS['check'] = True",
+        "v2_playbook_on_start(self, playbook): os.environ['STAGE'] = 'test'",
+        "v2_playbook_on_play_start(self, play): play.hosts == ['all'] and sys.exit(1)",
+        "v2_playbook_on_play_start(self, play): play.serial = 1",
+        "v2_playbook_on_play_start(self, play): [role.tags.append('db') for role in play.roles]",
+        "v2_playbook_on_play_start(self, play): play.get_variable_manager().extra_vars['a'] = 1",
+        "v2_playbook_on_task_start(self, task, is_conditional): sys.exit(1)",
+        "v2_playbook_on_task_start(self, task, is_conditional): task.when.append('false')",
+    ] {
+        let files = [("callback_plugins/guard.py", &*plugin_with(method))];
+        assert_eq!(outcomes(&files, &[]), [(false, false, false); 2], "{method}");
+        let ignored = outcomes(&files, &[("ENGINE_IGNORE_PLUGIN_ERRORS", "true")]);
+        assert_eq!(ignored, [(true, true, true); 2], "{method}");
+    }
+}
+
+#[test]
+fn a_callback_can_stop_the_run_later_or_let_it_finish() {
+    for (method, expected) in [
+        ("v2_runner_on_ok(self, result): sys.exit(1)", (false, true, false)),
+        ("v2_playbook_on_stats(self, stats): sys.exit(1)", (false, true, true)),
+        ("v2_playbook_on_stats(self, stats): sys.exit(0)", (true, true, true)),
+        ("v2_playbook_on_play_start(self, play): play._note = play.get_name()", (true, true, true)),
+    ] {
+        let files = [("callback_plugins/guard.py", &*plugin_with(method))];
+        assert_eq!(outcomes(&files, &[]), [expected; 2], "{method}");
+    }
+}
+
+#[test]
+fn a_plugin_that_is_not_loaded_stops_the_run() {
+    let with_role = TWO_CHANGES.replace("  tasks:", "  roles: [web]\n  tasks:");
+    let callback = plugin_with("v2_playbook_on_start(self, playbook): pass");
+    for (path, text, runs) in [
+        ("vars_plugins/store.py", "class VarsModule: pass", false),
+        ("roles/web/vars_plugins/store.py", "class VarsModule: pass", false),
+        ("roles/web/callback_plugins/guard.py", &callback, false),
+        ("vars_plugins/store.py", "class VarsModule:\n    REQUIRES_ENABLED = True", true),
+    ] {
+        let files = [("site.yml", &*with_role), ("roles/web/tasks/main.yml", "[]"), (path, text)];
+        assert_eq!(outcomes(&files, &[]), [(runs, runs, runs); 2], "{path}");
+        let ignored = outcomes(&files, &[("ENGINE_IGNORE_PLUGIN_ERRORS", "true")]);
+        assert_eq!(ignored, [(true, true, true); 2], "{path}");
+    }
+}

@@ -64,7 +64,9 @@ pub fn find_hidden_sources(directory: &Path) {
     if !is_tolerant() {
         return;
     }
-    for cause in vars_plugins(directory).into_iter().chain(ignored_variable_files(directory)) {
+    for cause in
+        unsupported_vars_plugins(directory).into_iter().chain(ignored_variable_files(directory))
+    {
         let (identity, mut sources) = (cause.record(), write(&HIDDEN_SOURCES));
         if !sources.contains(&identity) {
             sources.push(identity);
@@ -72,7 +74,9 @@ pub fn find_hidden_sources(directory: &Path) {
     }
 }
 
-fn vars_plugins(directory: &Path) -> Vec<Cause> {
+/// Returns the vars plugins that Ansible would run for the playbook or role in `directory`, and that
+/// `engine` does not implement.
+pub fn unsupported_vars_plugins(directory: &Path) -> Vec<Cause> {
     let setting = |variable, key| {
         first_configured_value(&[Env(variable), Ini("defaults", key)]).unwrap_or_default()
     };
@@ -88,6 +92,7 @@ fn vars_plugins(directory: &Path) -> Vec<Cause> {
         .filter(|path| {
             path.extension().is_some_and(|extension| extension == "py")
                 && !path.ends_with("__init__.py")
+                && !must_be_enabled(path)
         });
     let mut causes: Vec<Cause> =
         files.map(|file| Cause::of_file(CauseKind::VarsPlugin, &file)).collect();
@@ -95,6 +100,17 @@ fn vars_plugins(directory: &Path) -> Vec<Cause> {
     enabled.retain(|name| !BUILT_IN_PLUGINS.contains(&name.rsplit('.').next().unwrap_or(name)));
     causes.extend(enabled.into_iter().map(|name| Cause::new(CauseKind::VarsPlugin, name)));
     causes
+}
+
+/// Returns true if a vars plugin declares that it runs only if `vars_plugins_enabled` lists it.
+fn must_be_enabled(plugin: &Path) -> bool {
+    let is_declaration = |line: &str| {
+        line.split_once('=').is_some_and(|(name, value)| {
+            matches!(name.trim(), "REQUIRES_ENABLED" | "REQUIRES_WHITELIST")
+                && value.trim() == "True"
+        })
+    };
+    std::fs::read_to_string(plugin).is_ok_and(|text| text.lines().any(is_declaration))
 }
 
 fn ignored_variable_files(directory: &Path) -> Vec<Cause> {

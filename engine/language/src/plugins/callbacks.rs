@@ -24,6 +24,7 @@ pub enum CallbackOutput<'a> {
 pub struct Callbacks {
     helper: PythonHelper,
     project_file: PathBuf,
+    receives_tasks: bool,
 }
 
 impl Callbacks {
@@ -31,7 +32,8 @@ impl Callbacks {
     /// each with `name`, `path` and `options`. Their output is passed to `on_output`.
     ///
     /// # Errors
-    /// Python cannot be run. A plugin that fails to load is only reported and skipped.
+    /// Python cannot be run. A plugin that fails to load is only reported and skipped, unless
+    /// `config` has `stops_run`.
     pub fn start(
         search_from: &Path,
         config: &Json,
@@ -39,16 +41,24 @@ impl Callbacks {
     ) -> Result<Callbacks> {
         let helper = PythonHelper::start(search_from)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, search_from)))?;
-        let mut callbacks = Callbacks { helper, project_file: search_from.to_path_buf() };
-        callbacks.send(&json!(["plugins", "", config.to_string()]), on_output)?;
+        let mut callbacks =
+            Callbacks { helper, project_file: search_from.to_path_buf(), receives_tasks: false };
+        callbacks.receives_tasks =
+            callbacks.send(&json!(["plugins", "", config.to_string()]), on_output)? == true;
         Ok(callbacks)
+    }
+
+    /// Returns true if a plugin other than the stdout callback handles the events of tasks.
+    #[doc(hidden)]
+    pub fn receives_tasks(&self) -> bool {
+        self.receives_tasks
     }
 
     /// Sends an event to the callback plugins and passes their output to `on_output` until all have
     /// handled it.
     ///
     /// # Errors
-    /// Python has exited.
+    /// Python has exited, or with `stops_run`, a plugin has stopped the run.
     pub fn send_event(
         &mut self,
         event: &str,
@@ -57,16 +67,16 @@ impl Callbacks {
     ) -> Result<()> {
         // Sent as a JSON string, because messages use a different encoding for dictionaries.
         let data = serde_json::to_string(data).unwrap_or_default();
-        self.send(&json!(["event", event, data]), on_output)
+        self.send(&json!(["event", event, data]), on_output).map(drop)
     }
 
     /// Sends a message to the Python process and passes the plugins' output to `on_output` until it
-    /// replies.
+    /// replies. Returns the reply's value.
     fn send(
         &mut self,
         message: &Json,
         on_output: &mut dyn FnMut(CallbackOutput<'_>),
-    ) -> Result<()> {
+    ) -> Result<Json> {
         self.helper
             .send(message)
             .map_err(|plugin_error| Box::new(callback_error(plugin_error, &self.project_file)))?;
@@ -80,7 +90,7 @@ impl Callbacks {
                 Some("say") => on_output(CallbackOutput::Text(text)),
                 Some("complain") => on_output(CallbackOutput::Complaint(text)),
                 Some("usual") => on_output(CallbackOutput::Usual),
-                Some("value") => return Ok(()),
+                Some("value") => return Ok(reply[1].clone()),
                 _ => {
                     return Err(Box::new(callback_error(
                         PluginError::Raised(text.to_owned(), None),

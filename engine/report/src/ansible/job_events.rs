@@ -97,7 +97,7 @@ impl JobEvents {
 
     /// Stores the host pattern of each play, keyed by play name, for the `play_pattern` field of
     /// events.
-    pub(super) fn set_play_patterns(&self, patterns: HashMap<String, String>) {
+    pub(crate) fn set_play_patterns(&self, patterns: HashMap<String, String>) {
         lock(&self.state).patterns = patterns;
     }
 

@@ -1,6 +1,7 @@
 //! Runs custom callback plugins written in Python.
 
 use super::{JobEvent, Listener, warn_failure};
+use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use language::plugins::callbacks::{CallbackOutput, Callbacks};
 use serde_json::{Value as Json, json};
@@ -19,11 +20,16 @@ pub struct Callback {
     pub options: Json,
 }
 
+/// Stops the run, given the reason.
+pub type StopRun = Box<dyn Fn(Diagnostic) + Send + Sync>;
+
 /// Forwards events to the plugins, one at a time.
 pub struct PythonCallbacks {
     process: Mutex<Option<Callbacks>>,
     /// Whether the first plugin is the stdout callback.
     has_stdout_callback: bool,
+    /// `None` if the run continues whatever the plugins do.
+    stop_run: Option<Mutex<StopRun>>,
 }
 
 impl PythonCallbacks {
@@ -35,25 +41,54 @@ impl PythonCallbacks {
         has_stdout_callback: bool,
         run_info: &Json,
     ) -> Option<PythonCallbacks> {
+        PythonCallbacks::start_with_stop(callbacks, has_stdout_callback, run_info, None)
+    }
+
+    /// Like `start`. Calls `stop_run` if a plugin ends the run, tries to change it, or does not work
+    /// before the first task.
+    #[doc(hidden)]
+    pub fn start_with_stop(
+        callbacks: &[Callback],
+        has_stdout_callback: bool,
+        run_info: &Json,
+        stop_run: Option<StopRun>,
+    ) -> Option<PythonCallbacks> {
         let first_plugin_path = &callbacks.first()?.path;
         let plugins: Vec<Json> = callbacks
             .iter()
-            .map(|callback| json!({"name": callback.name, "path": callback.path, "options": callback.options}))
+            .enumerate()
+            .map(|(index, Callback { name, path, options })| {
+                let is_stdout = index == 0 && has_stdout_callback;
+                json!({"name": name, "path": path, "options": options, "is_stdout": is_stdout})
+            })
             .collect();
         let mut init_message = run_info.clone();
         init_message["plugins"] = plugins.into();
+        init_message["stops_run"] = stop_run.is_some().into();
         match Callbacks::start(first_plugin_path, &init_message, &mut print_plugin_output) {
-            Ok(process) => {
-                Some(PythonCallbacks { process: Mutex::new(Some(process)), has_stdout_callback })
-            }
+            Ok(process) => Some(PythonCallbacks {
+                process: Mutex::new(Some(process)),
+                has_stdout_callback,
+                stop_run: stop_run.map(Mutex::new),
+            }),
             Err(error) => {
-                warn_failure(
-                    "callback plugins are disabled",
-                    &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "),
-                );
+                match stop_run {
+                    Some(stop_run) => stop_run(*error),
+                    None => warn_failure(
+                        "callback plugins are disabled",
+                        &[vec![error.summary.clone()], error.notes.clone()].concat().join(": "),
+                    ),
+                }
                 None
             }
         }
+    }
+
+    /// Returns true if a plugin could end the run between two tasks.
+    #[doc(hidden)]
+    pub fn may_stop_between_tasks(&self) -> bool {
+        self.stop_run.is_some()
+            && lock(&self.process).as_ref().is_some_and(Callbacks::receives_tasks)
     }
 }
 
@@ -70,17 +105,23 @@ fn print_plugin_output(output: CallbackOutput<'_>) {
 impl Listener for PythonCallbacks {
     /// Handles a job event: forwards it to the plugins, and disables them if that fails.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
-        if !self.has_stdout_callback {
+        let mut process = lock(&self.process);
+        if !self.has_stdout_callback || process.is_none() {
             print_output();
         }
-        let mut process = lock(&self.process);
         let Some(callbacks) = process.as_mut() else { return };
         let mut on_output = |output: CallbackOutput<'_>| match output {
             CallbackOutput::Usual if self.has_stdout_callback => print_output(),
             other => print_plugin_output(other),
         };
         if let Err(error) = callbacks.send_event(&event.name, &event.data, &mut on_output) {
-            warn_failure("callback plugins will receive no more events", &error.notes.join(": "));
+            match &self.stop_run {
+                Some(stop_run) => lock(stop_run)(*error),
+                None => warn_failure(
+                    "callback plugins will receive no more events",
+                    &error.notes.join(": "),
+                ),
+            }
             *process = None;
         }
     }

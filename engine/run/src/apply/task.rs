@@ -137,6 +137,11 @@ async fn run_and_commit(
     };
     if snapshot.pending.is_none() {
         ctx.start().await;
+        // A callback may have stopped the run when it received the start of this task.
+        if run.is_stopped() {
+            run.progress.end_task(host);
+            return Err(RolledBack { depends_on_pending_hosts: false });
+        }
     }
     inspect::begin_task(&ctx, step, Reachability::Certain);
     offline::examine_task(&ctx);

@@ -243,6 +243,8 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         injects_invocation: more.invocation,
         task_timeout: more.task_timeout,
         step_confirmation: more.steps,
+        plugin_check: None,
+        requires_hosts: false,
         former_project_names: more.formerly,
         clone_id: more.clone,
         playbook: more.playbook,

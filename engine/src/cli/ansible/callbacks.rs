@@ -2,8 +2,11 @@
 //! directory.
 
 use super::doc::plugin_options;
+use super::plugin_guard::{CONTINUE_HINT, CallbackGuard, ignores_plugin_errors};
 use crate::cli::setup::config::Config;
 use inventory::{Inventory, Var};
+use language::diagnostic::Diagnostic;
+use language::unstable::offline::unsupported_vars_plugins;
 use playbook::library;
 use report::ansible::JobEvents;
 use report::listeners::{
@@ -11,8 +14,11 @@ use report::listeners::{
     MailEnvelope, Notifier, NotifyWhen, ProfileTasks, PythonCallbacks, Slack, Timer,
 };
 use report::tree::Tree;
+use run::apply::Run;
 use serde_json::{Map, Value as Json, json};
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Instant;
 use terminal::output::eprint;
 
@@ -37,20 +43,20 @@ pub(crate) struct RunInfo {
 }
 
 /// Sets up the callbacks and notifications that are configured or found next to the playbook.
-/// Returns the event stream that feeds them, or `None` if there are none. `variables` is
-/// called only for Python callbacks; see [`describe_variables`].
+/// Returns the event stream that feeds them, if there are any, and the guard through which they can
+/// stop the run. `variables` is called only for Python callbacks; see [`describe_variables`].
 pub(crate) fn start_callbacks(
     config: &Config,
     run_info: &RunInfo,
     variables: impl FnOnce() -> Json,
-) -> Option<JobEvents> {
+) -> (Option<JobEvents>, CallbackGuard) {
     let mut listeners: Vec<Box<dyn Listener>> =
         JobEvents::runner_listener().filter(|_| run_info.may_replace_stdout).into_iter().collect();
     let stdout_callback = config
         .text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback")
         .filter(|_| run_info.may_replace_stdout);
     let enabled = enabled_callbacks(config);
-    let files = find_callback_files(config, &run_info.playbook);
+    let files = find_callback_files(callback_directories(config, &run_info.playbook));
     let find_file = |name: &str| files.iter().find(|file| file.has_name(name));
     let mut python_callbacks = Vec::new();
     let (mut is_stdout_callback, mut json) = (false, None);
@@ -98,13 +104,66 @@ pub(crate) fn start_callbacks(
     if !python_callbacks.is_empty() {
         run_info_json["variables"] = variables();
     }
-    // Added last, so that their output appears where the built-in output would.
-    listeners.extend(
-        PythonCallbacks::start(&python_callbacks, is_stdout_callback, &run_info_json)
-            .map(|callbacks| Box::new(callbacks) as Box<dyn Listener>),
+    let mut guard = CallbackGuard::default();
+    let stop_run = (!ignores_plugin_errors(config)).then(|| guard.stop_function());
+    let python = PythonCallbacks::start_with_stop(
+        &python_callbacks,
+        is_stdout_callback,
+        &run_info_json,
+        stop_run,
     );
+    guard.needs_lockstep = python.as_ref().is_some_and(PythonCallbacks::may_stop_between_tasks);
+    // Added last, so that their output appears where the built-in output would.
+    listeners.extend(python.map(|callbacks| Box::new(callbacks) as Box<dyn Listener>));
     listeners.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
-    JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), listeners)
+    (JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), listeners), guard)
+}
+
+/// Fails if Ansible would run a plugin that may change the result, and `engine` would not: a vars
+/// plugin, or a callback of a role or of another playbook than the first. The playbooks and their
+/// roles must have been loaded.
+pub(crate) fn require_supported_plugins(playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
+    let (config, bases) = (Config::read(), language::plugins::base_dirs());
+    if let Some(plugin) = bases.iter().flat_map(|base| unsupported_vars_plugins(base)).next() {
+        let error = Diagnostic::input(format!("the vars plugin `{}` cannot run", plugin.name));
+        let error = error.note("tasks would use other values for the variables that it sets");
+        return Err(vec![error.hint(CONTINUE_HINT)]);
+    }
+    let Some(playbook) = playbooks.first() else { return Ok(()) };
+    let (found, enabled) =
+        (find_callback_files(callback_directories(&config, playbook)), enabled_callbacks(&config));
+    let others =
+        find_callback_files(bases.iter().map(|base| base.join("callback_plugins")).collect());
+    let is_missed = |file: &&CallbackFile| {
+        !file.is_stdout_callback
+            && (!file.needs_enabling || enabled.iter().any(|name| file.has_name(name)))
+            && !found.iter().any(|found| found.name == file.name)
+    };
+    let Some(file) = others.iter().find(is_missed) else { return Ok(()) };
+    let error = Diagnostic::input(format!("the callback `{}` is not loaded", file.path.display()))
+        .note("callbacks are found only next to the first playbook and in configured directories")
+        .hint("add its directory to `callback_plugins` in ansible.cfg");
+    Err(vec![error.hint(CONTINUE_HINT)])
+}
+
+/// Returns the host pattern of each play as it is written, by the play's name.
+pub(crate) fn host_patterns(run: &Arc<Run>, playbooks: &[PathBuf]) -> HashMap<String, String> {
+    // The run itself reports a playbook that cannot be loaded.
+    let plays = playbooks.iter().filter_map(|path| {
+        Some(run.load_plays(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
+    });
+    plays
+        .flatten()
+        .map(|(play_use, listing)| (listing.name, host_pattern(&play_use.play.hosts)))
+        .collect()
+}
+
+/// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
+pub(super) fn host_pattern(hosts: &language::yaml::Node) -> String {
+    let joined_patterns = hosts.as_list().map(|all| {
+        all.iter().map(|pattern| pattern.raw_value().to_string()).collect::<Vec<_>>().join(",")
+    });
+    joined_patterns.unwrap_or_else(|| hosts.raw_value().to_string())
 }
 
 /// Describes the variables that Python callbacks can read: extra variables, and those that the
@@ -168,10 +227,8 @@ impl CallbackFile {
     }
 }
 
-/// Finds the Python callback plugins next to the playbook and in the configured and default
-/// directories. As in Ansible, they run automatically unless they declare that they must be
-/// enabled.
-fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
+/// Returns the directories with callback plugins: next to the playbook, configured and default.
+fn callback_directories(config: &Config, playbook: &Path) -> Vec<PathBuf> {
     let mut directories = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
     directories.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
     directories.extend(
@@ -179,6 +236,12 @@ fn find_callback_files(config: &Config, playbook: &Path) -> Vec<CallbackFile> {
             .map(|home| home.join(".ansible/plugins/callback")),
     );
     directories.push("/usr/share/ansible/plugins/callback".into());
+    directories
+}
+
+/// Finds the Python callback plugins in these directories. As in Ansible, they run automatically
+/// unless they declare that they must be enabled.
+fn find_callback_files(directories: Vec<PathBuf>) -> Vec<CallbackFile> {
     let mut found: Vec<CallbackFile> = Vec::new();
     for directory in directories {
         let mut paths: Vec<PathBuf> = std::fs::read_dir(directory)

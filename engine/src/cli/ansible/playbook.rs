@@ -121,8 +121,8 @@ impl Options {
         }
         let layout = result_layout(&config)?;
         let only_lists = self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check;
-        let events = if only_lists {
-            None
+        let (events, callback_guard) = if only_lists {
+            Default::default()
         } else {
             callbacks::start_callbacks(&config, &self.run_info(&config), || {
                 session.callback_variables()
@@ -142,8 +142,8 @@ impl Options {
             ),
             _ => ansible_output,
         });
-        let run =
-            session.new_run(!self.check, Arc::new(Observers(vec![ansible_output.clone()])))?;
+        let observers = Arc::new(Observers(vec![ansible_output.clone()]));
+        let run = session.new_guarded_run(!self.check, observers, &callback_guard)?;
         if self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check {
             return self.print_listing(&run, &session);
         }
@@ -157,15 +157,7 @@ impl Options {
                 ));
             }
         }
-        ansible_output.set_host_patterns(|| {
-            let plays = session.playbooks.iter().filter_map(|path| {
-                Some(run.load_plays(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?))
-            });
-            plays
-                .flatten()
-                .map(|(play_use, listing)| (listing.name, host_pattern(&play_use.play.hosts)))
-                .collect()
-        });
+        ansible_output.set_host_patterns(|| callbacks::host_patterns(&run, &session.playbooks));
         run.enable_host_locking();
         let outcome = runtime()?.block_on(async {
             let outcome = run.run_playbooks(&session.playbooks).await;
@@ -185,6 +177,7 @@ impl Options {
             }
             ansible_output.finish();
         }
+        callback_guard.check()?;
         crate::cli::rules::report_if_rejected(&run, outcome)?;
         // As in Ansible, an unmatched `--start-at-task` does not fail the run.
         run.unmatched_start_at_error()
@@ -200,7 +193,7 @@ impl Options {
             "args": self.playbook.playbooks, "check": self.check, "diff": self.diff, "verbosity": self.connection.verbose,
             "tags": self.playbook.tags, "skip_tags": self.playbook.skip_tags, "subset": self.hosts.limit, "inventory": self.hosts.inventory,
             "forks": self.connection.forks, "become": self.connection.becomes, "remote_user": self.connection.user,
-            "extra_vars": self.playbook.extra_vars,
+            "extra_vars": self.playbook.extra_vars, "start_at_task": self.playbook.start_at_task,
         });
         let playbook = self.playbook.playbooks.first().cloned().unwrap_or_default();
         RunInfo {
@@ -330,14 +323,6 @@ impl Options {
             print(&format!("      TASK {}\n", tags(&all)));
         }
     }
-}
-
-/// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
-fn host_pattern(hosts: &language::yaml::Node) -> String {
-    let joined_patterns = hosts.as_list().map(|all| {
-        all.iter().map(|pattern| pattern.raw_value().to_string()).collect::<Vec<_>>().join(",")
-    });
-    joined_patterns.unwrap_or_else(|| hosts.raw_value().to_string())
 }
 
 /// Returns the console, logging to the configured `log_path` if there is one.

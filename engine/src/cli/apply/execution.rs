@@ -3,6 +3,7 @@
 use super::signals::handle_signals;
 use super::summary::{final_summary, report_allowance_uses, report_deviations, write_html_report};
 use super::{Apply, Approval, ApprovedPlan};
+use crate::cli::ansible::callbacks::host_patterns;
 use crate::cli::confirm;
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::run_exit_code;
@@ -57,9 +58,13 @@ impl Apply {
         observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
         let timeline = self.report.as_ref().map(|_| Arc::new(Timeline::start()));
         observers.extend(timeline.clone().map(|timeline| timeline as Arc<dyn Observer>));
-        let listeners = session.callback_observer().map(Arc::new);
+        let (listeners, callback_guard) = session.callback_observer();
+        let listeners = listeners.map(Arc::new);
         observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
-        let run = session.new_run(true, Arc::new(Observers(observers)))?;
+        let run = session.new_guarded_run(true, Arc::new(Observers(observers)), &callback_guard)?;
+        if let Some(listeners) = &listeners {
+            listeners.set_host_patterns(host_patterns(&run, &session.playbooks));
+        }
         run.enable_host_locking();
         if run.is_destroy() || run.is_undo() {
             // A task's name describes what it created, not its removal.
@@ -121,6 +126,8 @@ impl Apply {
             );
         }
         self.profile.print_profile(profiler.as_deref(), &run)?;
+        // A callback ends the run as an interruption does, without an undo.
+        callback_guard.check()?;
         let may_undo = !run.is_undo() && !interrupted.load(Ordering::Relaxed);
         if let Some(hosts) = self.undo_on_failure.filter(|_| may_undo) {
             hosts.revert(self, session, &run, outcome.is_err());

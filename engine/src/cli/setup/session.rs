@@ -7,6 +7,7 @@ use super::config::Config;
 use super::options::{PlanningOptions, PlaybookOptions};
 use super::passwords::has_prompted;
 use crate::cli::ansible::callbacks::{RunInfo, describe_variables, start_callbacks};
+use crate::cli::ansible::plugin_guard::CallbackGuard;
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
 use language::template::Binding;
@@ -340,8 +341,8 @@ impl Session {
     }
 
     /// Returns the observer for the callbacks and notifications that run alongside an apply's own
-    /// output, or `None` if none are configured.
-    pub(crate) fn callback_observer(&self) -> Option<JobEventEmitter> {
+    /// output, if any are configured, and the guard through which they can stop the run.
+    pub(crate) fn callback_observer(&self) -> (Option<JobEventEmitter>, CallbackGuard) {
         let run_info = RunInfo {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
             verbosity: self.verbosity,
@@ -349,11 +350,14 @@ impl Session {
             arguments: serde_json::json!({
                 "args": self.playbooks, "check": false, "tags": self.playbook.tags, "subset": self.options.limit,
                 "inventory": self.inventory_sources, "extra_vars": self.playbook.extra_vars,
+                "skip_tags": self.playbook.skip_tags, "start_at_task": self.playbook.start_at_task, "diff": self.options.diff,
+                "verbosity": self.verbosity, "forks": self.options.forks, "remote_user": self.run_options.user,
             }),
             may_replace_stdout: false,
         };
-        start_callbacks(&Config::read(), &run_info, || self.callback_variables())
-            .map(JobEventEmitter::new)
+        let (events, guard) =
+            start_callbacks(&Config::read(), &run_info, || self.callback_variables());
+        (events.map(JobEventEmitter::new), guard)
     }
 
     /// Describes the variables that Python callbacks can read.

@@ -139,6 +139,8 @@ pub(super) fn resolve_run_options(
         undo_limits: undo_limits(config)?,
         former_project_names: Vec::new(),
         step_confirmation: None,
+        plugin_check: None,
+        requires_hosts: false,
         clone_id: None,
         playbook: None,
         saved_plan: None,

@@ -2,10 +2,11 @@
 from __future__ import annotations
 
 import difflib
+import functools
 import json
 import os
 import sys
-from typing import Any, Callable, ClassVar, Dict, Iterable
+from typing import Any, Callable, ClassVar, Dict, Iterable, Iterator
 
 from __main__ import converted, program
 
@@ -26,6 +27,12 @@ USUAL_OPTIONS = {
 # What is known of the run, and its plugins.
 about: dict[str, Any] = {}
 loaded: list[CallbackBase] = []
+# The attributes of the run that the current plugin has read, and that have only placeholders here.
+placeholders_read: list[str] = []
+
+
+class StopRunError(Exception):
+    """A plugin has ended the run, or needs something that cannot be honoured."""
 
 
 class Stream:
@@ -119,6 +126,11 @@ class Named:
     def __getattr__(self, name: str) -> Any:
         if name.startswith('__'):
             raise AttributeError(name)
+        return self._placeholder(name, None)
+
+    def _placeholder(self, name: str, value: Any) -> Any:
+        placeholders_read.append(f'{type(self).__name__}.{name}')
+        return value
 
     def __str__(self) -> str:
         return str(self.name)
@@ -129,7 +141,19 @@ class Named:
         return self.name
 
     def get_vars(self, *args: object, **named: object) -> dict[str, Any]:
-        return {}
+        return self._placeholder('get_vars', {})
+
+
+class Playbook(Named):
+    pass
+
+
+class VariableManager(Named):
+    pass
+
+
+class Inventory(Named):
+    pass
 
 
 class Host(Named):
@@ -159,17 +183,23 @@ class Task(Named):
 
 class Play(Named):
     def __init__(self, data: Event) -> None:
-        super().__init__(data.get('name', ''), _uuid=data.get('play_uuid'), hosts=data.get('pattern'), vars={}, roles=[], strategy='linear')
+        hosts = str(data.get('pattern') or '').split(',')
+        is_check_mode = bool((about.get('arguments') or {}).get('check'))
+        super().__init__(data.get('name', ''), _uuid=data.get('play_uuid'), hosts=hosts, strategy='linear', check_mode=is_check_mode)
         variables = about.get('variables', {})
         groups = {name: Group(name, vars=values) for name, values in variables.get('groups', {}).items()}
         extra_vars = variables.get('extra', {})
-        self._variable_manager = Named('', extra_vars=extra_vars, _extra_vars=extra_vars, _inventory=Named('', groups=groups))
+        self._variable_manager = VariableManager('', extra_vars=extra_vars, _extra_vars=extra_vars, _inventory=Inventory('', groups=groups))
+
+    def __getattr__(self, name: str) -> Any:
+        empty: dict[str, Any] = {'vars': {}, 'roles': []}
+        return self._placeholder(name, empty[name]) if name in empty else super().__getattr__(name)
 
     def get_variable_manager(self) -> Named:
         return self._variable_manager
 
     def get_tasks(self) -> list[Task]:
-        return []
+        return self._placeholder('get_tasks', [])
 
     def get_path(self) -> Any:
         return about.get('playbook')
@@ -253,6 +283,7 @@ class CallbackBase:
     disabled = False
     wants_implicit_tasks = False
     _defined: ClassVar[dict[str, Any]] = {}
+    _description: ClassVar[dict[str, Any]] = {}
 
     def __init__(self, display: Display | None = None, options: dict[str, Any] | None = None) -> None:
         self._display = display or globals()['display']
@@ -373,21 +404,96 @@ def task_of(data: Event) -> Task:
     return tasks.setdefault(data.get('task_uuid', ''), Task(data))
 
 
+def describe(path: str, value: Any) -> Iterator[tuple[str, str]]:
+    """Yields the parts of an object that would affect a run in Ansible, each with its path."""
+    if isinstance(value, Named):
+        for name, part in vars(value).items():
+            # Plugins keep their own notes in private attributes, and decorate names for display.
+            if name in ('_variable_manager', '_inventory', '_extra_vars') or not (name.startswith('_') or name == 'name'):
+                yield from describe(f'{path}.{name}', part)
+    elif isinstance(value, dict):
+        for key, part in value.items():
+            yield from describe(f'{path}[{key!r}]', part)
+    else:
+        yield path, repr(value)
+
+
+def run_state(parts: Iterable[Any]) -> dict[str, str]:
+    """Describes everything through which a plugin could change the run."""
+    from ansible import context
+    state = dict(describe('CLIARGS', dict(context.CLIARGS)))
+    state.update(describe('os.environ', dict(os.environ)))
+    for part in parts:
+        if isinstance(part, Named):
+            state.update(describe(type(part).__name__, part))
+    return state
+
+
+def stop_run(plugin: dict[str, Any], reason: str) -> None:
+    """Ends the run, unless the user has chosen to continue regardless."""
+    message = f"the callback `{plugin['name']}` {reason}"
+    if about.get('stops_run'):
+        raise StopRunError(message)
+    display.warning(message)
+
+
+def run_hook(plugin: dict[str, Any], hook: Callable[[], Any], parts: Iterable[Any] | None, failure: str) -> None:
+    """Runs code of a plugin, and stops the run unless its effects are the same as in Ansible.
+
+    `parts` are the objects whose changes Ansible would honour; None if it honours none. `failure` starts the warning for an exception.
+    """
+    before = None if parts is None else run_state(parts)
+    placeholders_read.clear()
+    # Before the first task, a plugin may be deciding what runs, so it must work. A stdout callback only prints.
+    must_work = about.get('stops_run') and 'task' not in about and not plugin.get('is_stdout')
+    problem = None
+    try:
+        hook()
+    except Exception as error:  # noqa: BLE001 (a plugin may fail in any way)
+        if must_work:
+            problem = f'failed: {type(error).__name__}: {error}'
+        else:
+            display.warning(f'{failure}: {error}')
+    except BaseException as error:  # noqa: BLE001 (such as SystemExit)
+        code = getattr(error, 'code', 1)
+        if code or not about.get('is_finished'):
+            stop_run(plugin, 'ended the run' + (f': {code}' if isinstance(code, str) else ''))
+        return
+    if must_work and placeholders_read:
+        problem = f'uses `{placeholders_read[0]}`, which is not available to callbacks'
+    elif before is not None and parts is not None:
+        changed = sorted(path for path, _ in before.items() ^ run_state(parts).items())
+        if changed:
+            problem = f'sets `{changed[0]}`, but callbacks cannot change a run'
+    if problem:
+        stop_run(plugin, problem)
+
+
 def call(method: str, *args: Any, **named: Any) -> None:
     """Tells all plugins."""
+    # Ansible passes the objects that it then runs to these methods, and copies to the others.
+    parts = args if method.startswith('v2_playbook_on_') and method.endswith('_start') else None
+
+    def invoke(plugin: CallbackBase, name: str) -> None:
+        getattr(plugin, name)(*args, **named)
+
     for plugin in loaded:
+        kind = type(plugin)
         for name in (method, 'v2_on_any'):
             if plugin.disabled:
                 break
-            try:
-                getattr(plugin, name)(*args, **named)
-            except Exception as error:  # noqa: BLE001 (a plugin may fail in any way, and the run goes on)
-                kind = type(plugin)
-                display.warning('Failure using method ({}) in callback plugin ({}): {}'.format(name, getattr(kind, 'CALLBACK_NAME', kind.__module__), error))
+            failure = 'Failure using method ({}) in callback plugin ({})'.format(name, getattr(kind, 'CALLBACK_NAME', kind.__module__))
+            run_hook(plugin._description, functools.partial(invoke, plugin, name), parts if name == method else None, failure)
 
 
-def plugins(_: str, given: dict[str, Any], load: Callable[[str, str], Any]) -> None:
-    """Loads plugins."""
+def receives_tasks(plugin: CallbackBase) -> bool:
+    """Returns true if a plugin has a method of its own for the start or the result of a task."""
+    names = [name for name in dir(CallbackBase) if 'runner_' in name or name.endswith(('task_start', 'on_any'))]
+    return any(getattr(type(plugin), name) is not getattr(CallbackBase, name) for name in names)
+
+
+def plugins(_: str, given: dict[str, Any], load: Callable[[str, str], Any]) -> bool:
+    """Loads plugins. Returns true if one of them could end the run between two tasks."""
     import ansible.utils.display
     from ansible import context
     about.update(given)
@@ -396,22 +502,25 @@ def plugins(_: str, given: dict[str, Any], load: Callable[[str, str], Any]) -> N
     sys.stdout, sys.stderr = Stream('say'), Stream('complain')
     if not hasattr(ansible.utils.display.Display, 'banner'):
         ansible.utils.display.Display = Display
+
+    def create(description: dict[str, Any]) -> None:
+        kind = load('callback', description['path']).CallbackModule
+        kind._defined, kind._description = description['options'] or {}, description
+        plugin = kind()
+        plugin.set_options()
+        loaded.append(plugin)
+
     for one in given['plugins']:
-        try:
-            kind = load('callback', one['path']).CallbackModule
-            kind._defined = one['options'] or {}
-            plugin = kind()
-            plugin.set_options()
-            loaded.append(plugin)
-        except BaseException as error:  # noqa: BLE001 (the same, also where it ends the program)
-            display.warning("Skipping callback plugin '{}', unable to load due to: {}".format(one['name'], error))
+        # Libraries set environment variables for themselves when they are imported, so loading is not checked for changes.
+        run_hook(one, functools.partial(create, one), None, f"Skipping callback plugin '{one['name']}', unable to load due to")
+    return any(receives_tasks(plugin) for plugin in loaded if not plugin.disabled and not plugin._description.get('is_stdout'))
 
 
 def event(name: str, data: Event, load: Callable[[str, str], Any]) -> None:
     """Tells plugins of an event, as ansible-runner names it."""
     if name == 'playbook_on_start':
         path = os.path.abspath(data.get('playbook') or '')
-        call('v2_playbook_on_start', Named(path, _file_name=path, _basedir=os.path.dirname(path)))
+        call('v2_playbook_on_start', Playbook(path, _file_name=path, _basedir=os.path.dirname(path)))
     elif name == 'playbook_on_play_start':
         tasks.clear()
         play = Play(data)
@@ -435,6 +544,7 @@ def event(name: str, data: Event, load: Callable[[str, str], Any]) -> None:
     elif name == 'playbook_on_vars_prompt':
         call('v2_playbook_on_vars_prompt', data.get('varname'), private=data.get('private'), prompt=data.get('prompt'))
     elif name == 'playbook_on_stats':
+        about['is_finished'] = True
         call('v2_playbook_on_stats', Stats(data))
     elif name == 'runner_on_start':
         call('v2_runner_on_start', Host(data.get('host', '')), task_of(data))

@@ -7,10 +7,14 @@ use super::records::undo::UndoScope;
 use super::selection::TargetFilter;
 use crate::declarations::SnapshotRecorder;
 use host::ledger::undo::UndoLimits;
+use language::diagnostic::Diagnostic;
 use plan::Plan;
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+
+/// Checks the plugins that were found for these playbooks.
+type PluginCheck = fn(&[PathBuf]) -> Result<(), Vec<Diagnostic>>;
 
 /// The options of a run and of its connections, from the command line and `ansible.cfg`. Variables
 /// and keywords override them.
@@ -106,6 +110,10 @@ pub struct RunOptions {
     pub task_timeout: Option<std::time::Duration>,
     /// `--step`: prompts for confirmation before each task.
     pub step_confirmation: Option<Arc<StepConfirmation>>,
+    /// Called once the playbooks and their roles are loaded. An error refuses the run.
+    pub plugin_check: Option<PluginCheck>,
+    /// True if the run fails unless a play has a host, because the user has named no playbook.
+    pub requires_hosts: bool,
     /// Names under which earlier versions may have recorded the project.
     pub former_project_names: Vec<String>,
     /// Distinguishes this clone from others if the project is identified only by its directory

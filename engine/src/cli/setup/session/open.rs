@@ -1,6 +1,8 @@
 //! Opens sessions: reads the configuration, the passwords and the inventory, and finds the playbooks.
 
 use super::Session;
+use crate::cli::ansible::callbacks::require_supported_plugins;
+use crate::cli::ansible::plugin_guard::ignores_plugin_errors;
 use crate::cli::setup::config::{Config, warn_about_module_settings};
 use crate::cli::setup::inventory::{
     check_limit, inventory_sources, read_options, require_named_sources,
@@ -63,6 +65,10 @@ impl Session {
         // records.
         session.run_options.former_project_names = project.formerly;
         session.run_options.clone_id = project.clone;
+        session.run_options.requires_hosts = is_default_playbook;
+        if !ignores_plugin_errors(&config) {
+            session.run_options.plugin_check = Some(require_supported_plugins);
+        }
         session.run_options.playbook = playbook.playbooks.first().cloned();
         Ok(session)
     }

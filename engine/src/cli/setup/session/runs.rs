@@ -1,6 +1,7 @@
 //! Creates a session's runs, one constructor for each mode.
 
 use super::Session;
+use crate::cli::ansible::plugin_guard::CallbackGuard;
 use crate::cli::setup::config::Config;
 use language::diagnostic::Diagnostic;
 use language::template::Templates;
@@ -15,6 +16,7 @@ use run::graph::tags::Selection;
 use run::unstable::{Mode, RunParts, new_run};
 use run::vars::prediction::Prediction;
 use run::vars::{Fleet, Login, Options, parse_extra_vars};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 impl Session {
@@ -27,6 +29,23 @@ impl Session {
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mode = if is_apply { Mode::Apply } else { Mode::Check { will_be_applied: false } };
         self.create_run(mode, None, observer)
+    }
+
+    /// Like `new_run`, for a run that callbacks can stop. Fails if they have refused it already.
+    pub(crate) fn new_guarded_run(
+        &self,
+        is_apply: bool,
+        observer: Arc<dyn Observer>,
+        guard: &CallbackGuard,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        let mut session = Cow::Borrowed(self);
+        if guard.needs_lockstep {
+            tracing::debug!("a callback may stop the run between tasks, so tasks run in lockstep");
+            session.to_mut().run_options.disables_optimizations = true;
+        }
+        let run = session.new_run(is_apply, observer)?;
+        guard.attach_to(&run)?;
+        Ok(run)
     }
 
     /// Creates a plan that predicts an apply, without starting it.
