@@ -1,6 +1,6 @@
 # A private Ethereum chain on three QEMU virtual machines on this computer, without root: see engine/docs/machines.md.
 #   playbooks/ethereum/pack ethereumjs.tar.gz
-#   engine apply -i inventory/ethereum-vms.yaml playbooks/ethereum/site.yaml
+#   engine apply -i inventory/ethereum-vms.yaml
 #   engine machines destroy -i inventory/ethereum-vms.yaml
 plugin: machines
 machines:

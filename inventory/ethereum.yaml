@@ -1,6 +1,6 @@
 # Three hosts. Set their addresses, and build the client archive: playbooks/ethereum/pack ethereumjs.tar.gz
-#   engine plan  -i inventory/ethereum.yaml playbooks/ethereum/site.yaml
-#   engine apply -i inventory/ethereum.yaml playbooks/ethereum/site.yaml
+#   engine plan  -i inventory/ethereum.yaml
+#   engine apply -i inventory/ethereum.yaml
 ethereum:
   vars:
     ansible_user: ubuntu

@@ -1,7 +1,7 @@
 # ZooKeeper and Jubatus on three QEMU virtual machines on this computer, without root: see engine/docs/machines.md.
 # On Linux, `cargo build --release` builds a mock, which needs the names of Jubatus's programs:
 #   (cd target/*-linux-gnu/release && for name in jubavisor jubaclassifier jubaclassifier_proxy; do ln -sf jubatus $name; done)
-#   engine apply -i inventory/jubatus-vms.yaml playbooks/jubatus/site.yaml
+#   engine apply -i inventory/jubatus-vms.yaml
 #   engine machines destroy -i inventory/jubatus-vms.yaml
 plugin: machines
 machines:

@@ -1,6 +1,6 @@
 # Three hosts that run both a ZooKeeper ensemble and a Jubatus cluster. Set their addresses and the location of the binaries.
-#   engine plan  -i inventory/jubatus.yaml playbooks/jubatus/site.yaml
-#   engine apply -i inventory/jubatus.yaml playbooks/jubatus/site.yaml
+#   engine plan  -i inventory/jubatus.yaml
+#   engine apply -i inventory/jubatus.yaml
 zookeeper:
   hosts:
     juba-0:

@@ -1,7 +1,7 @@
 # Kompira Enterprise 2.0 on three servers. Clone https://github.com/fixpoint/ke2-docker next to this repository, and set the servers'
 # addresses and a secret. Each inventory name must be the server's host name, because RabbitMQ finds its peers by name.
-#   engine plan  -i inventory/kompira.yaml playbooks/swarm/site.yaml
-#   engine apply -i inventory/kompira.yaml playbooks/swarm/site.yaml
+#   engine plan  -i inventory/kompira.yaml
+#   engine apply -i inventory/kompira.yaml
 swarm:
   vars:
     ansible_user: ubuntu

@@ -1,5 +1,5 @@
 # Quorum on three QEMU virtual machines on this computer, without root: see engine/docs/machines.md.
-#   engine apply -i inventory/quorum-vms.yaml playbooks/quorum/site.yaml
+#   engine apply -i inventory/quorum-vms.yaml
 #   engine machines destroy -i inventory/quorum-vms.yaml
 plugin: machines
 machines:

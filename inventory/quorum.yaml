@@ -1,6 +1,6 @@
 # Three hosts. Set their addresses and the location of the binaries.
-#   engine plan  -i inventory/quorum.yaml playbooks/quorum/site.yaml
-#   engine apply -i inventory/quorum.yaml playbooks/quorum/site.yaml
+#   engine plan  -i inventory/quorum.yaml
+#   engine apply -i inventory/quorum.yaml
 quorum:
   vars:
     ansible_user: ubuntu

@@ -1,5 +1,5 @@
 # The Docker Swarm cluster on three QEMU virtual machines on this computer, without root: see engine/docs/machines.md.
-#   engine apply -i inventory/swarm-vms.yaml playbooks/swarm/site.yaml
+#   engine apply -i inventory/swarm-vms.yaml
 #   engine machines destroy -i inventory/swarm-vms.yaml
 plugin: machines
 machines:

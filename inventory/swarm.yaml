@@ -1,6 +1,6 @@
 # Three servers. Set their addresses, the application's image, and a secret.
-#   engine plan  -i inventory/swarm.yaml playbooks/swarm/site.yaml
-#   engine apply -i inventory/swarm.yaml playbooks/swarm/site.yaml
+#   engine plan  -i inventory/swarm.yaml
+#   engine apply -i inventory/swarm.yaml
 swarm:
   vars:
     ansible_user: ubuntu

@@ -1,6 +1,6 @@
 # develop: a small testnet node, with JSON-RPC on a NodePort of every machine in the cluster.
-#   engine plan  -i inventory/geth/develop.yaml playbooks/geth/site.yaml
-#   engine apply -i inventory/geth/develop.yaml playbooks/geth/site.yaml
+#   engine plan  -i inventory/geth/develop.yaml
+#   engine apply -i inventory/geth/develop.yaml
 geth:
   hosts:
     develop:

@@ -1,6 +1,6 @@
 # nodetest: a private chain on one small node, reachable only from inside the cluster.
-#   engine plan  -i inventory/geth/nodetest.yaml playbooks/geth/site.yaml
-#   engine apply -i inventory/geth/nodetest.yaml playbooks/geth/site.yaml
+#   engine plan  -i inventory/geth/nodetest.yaml
+#   engine apply -i inventory/geth/nodetest.yaml
 geth:
   hosts:
     nodetest:

@@ -1,6 +1,6 @@
 # production: three mainnet nodes, open to clients in the networks listed below and to peers on the internet.
-#   engine plan  -i inventory/geth/production.yaml playbooks/geth/site.yaml
-#   engine apply -i inventory/geth/production.yaml playbooks/geth/site.yaml
+#   engine plan  -i inventory/geth/production.yaml
+#   engine apply -i inventory/geth/production.yaml
 geth:
   hosts:
     production:

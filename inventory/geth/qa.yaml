@@ -1,6 +1,6 @@
 # qa: two testnet nodes behind a load balancer that is reachable from the company network.
-#   engine plan  -i inventory/geth/qa.yaml playbooks/geth/site.yaml
-#   engine apply -i inventory/geth/qa.yaml playbooks/geth/site.yaml
+#   engine plan  -i inventory/geth/qa.yaml
+#   engine apply -i inventory/geth/qa.yaml
 geth:
   hosts:
     qa:

@@ -1,6 +1,6 @@
 # staging: one mainnet node, configured as in production, reachable only from inside the cluster.
-#   engine plan  -i inventory/geth/staging.yaml playbooks/geth/site.yaml
-#   engine apply -i inventory/geth/staging.yaml playbooks/geth/site.yaml
+#   engine plan  -i inventory/geth/staging.yaml
+#   engine apply -i inventory/geth/staging.yaml
 geth:
   hosts:
     staging:

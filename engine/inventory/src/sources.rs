@@ -177,6 +177,9 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
             read_directory(&inner, builder, depth + 1);
             continue;
         }
+        if is_default_playbook(&inner) {
+            continue;
+        }
         let previous_error_count = builder.errors.len();
         let outer_source = builder.source.replace(inner.clone());
         if let Err(error) = read_file(&inner, builder) {
@@ -195,6 +198,17 @@ fn read_directory(path: &Path, builder: &mut InventoryBuilder, depth: usize) {
             );
         }
     }
+}
+
+/// Returns true for the playbook that runs by default with the inventories beside it. An inventory
+/// may have the same name, but is never a list.
+fn is_default_playbook(path: &Path) -> bool {
+    let is_list = |source: Source| {
+        language::yaml::parse(&source)
+            .is_ok_and(|parsed| parsed.nodes.first().is_some_and(|node| node.as_list().is_some()))
+    };
+    (path.ends_with("site.yaml") || path.ends_with("site.yml"))
+        && Source::read(path).is_ok_and(is_list)
 }
 
 /// Returns true if the configuration excludes files with this name.

@@ -293,7 +293,19 @@ pub struct Keywords {
     pub others: Vars,
 }
 
+/// The variable that marks a play, or the plays of an import, as not needed by every inventory.
+pub const OPTIONAL_PLAY_VARIABLE: &str = "engine_optional";
+
 impl Keywords {
+    /// Returns true if the play or import with these keywords may have no hosts without a warning.
+    #[doc(hidden)]
+    pub fn is_optional(&self) -> bool {
+        self.vars.iter().any(|(name, node)| {
+            name == OPTIONAL_PLAY_VARIABLE
+                && matches!(node.data(), language::yaml::Data::Bool(true))
+        })
+    }
+
     /// Returns a keyword from `others`. If it is repeated, the last value wins.
     pub fn get(&self, name: &str) -> Option<&Node> {
         self.others.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)

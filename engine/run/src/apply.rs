@@ -128,6 +128,17 @@ impl Run {
             }
         }
         self.warn_about_unmatched_targets();
+        if self.options.requires_hosts
+            && !self.mode.is_offline()
+            && self.progress.counts().is_empty()
+        {
+            let playbook = language::files::format_path_list(paths);
+            let error =
+                Diagnostic::input(format!("no play of the default playbook {playbook} has a host"));
+            return Err(vec![
+                error.hint("name the playbook for these hosts, or another inventory with `-i`"),
+            ]);
+        }
         Ok(())
     }
 
@@ -166,7 +177,7 @@ impl Run {
                     occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 match play::build_graph(self, &occurrence, &dir) {
-                    Ok(graph) => graphs.push(graph),
+                    Ok(graph) => graphs.extend(graph),
                     Err(errors) => problems.extend(errors),
                 }
             }

@@ -37,7 +37,7 @@ pub(super) struct Checker<'a> {
     pub(super) tasks: HashSet<(PathBuf, u32)>,
     /// The `module_defaults` seen so far in the current play.
     pub(super) module_defaults: Vec<Node>,
-    /// The host patterns of all plays.
+    /// The host patterns of the plays that are not optional.
     pub(super) host_patterns: Vec<Node>,
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
@@ -259,7 +259,12 @@ impl<'a> Checker<'a> {
                         cause.record();
                         continue;
                     }
+                    let earlier_patterns = self.host_patterns.len();
                     match file.is_file() {
+                        true if import.keywords.is_optional() => {
+                            self.check_playbook(&file);
+                            self.host_patterns.truncate(earlier_patterns);
+                        }
                         true => self.check_playbook(&file),
                         false => self.error(missing_file_error(
                             "playbook",
@@ -319,7 +324,7 @@ impl<'a> Checker<'a> {
         };
         play_scope.variables.extend(play.keywords.vars.iter().cloned());
         self.module_defaults.clear();
-        self.host_patterns.push(play.hosts.clone());
+        self.host_patterns.extend((!play.keywords.is_optional()).then(|| play.hosts.clone()));
         self.check_keywords(&play.keywords);
         for prompt in
             play.vars_prompt.iter().filter_map(|prompt| prompt.get("name").and_then(Node::as_str))

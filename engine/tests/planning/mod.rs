@@ -4,6 +4,7 @@ mod barriers;
 mod calls;
 mod checkmode;
 mod comment;
+mod default_playbook;
 mod delegates;
 mod diff;
 mod escaping;

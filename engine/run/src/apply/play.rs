@@ -81,12 +81,13 @@ fn prepare(run: &Run, occurrence: &PlayOccurrence, dir: &Path) -> Result<Selecte
     Ok(SelectedPlay { name, pattern, vars, hosts, scope })
 }
 
-/// Builds a play's graph without running it. Includes and handlers are single nodes.
+/// Builds a play's graph without running it. Includes and handlers are single nodes. An optional
+/// play without hosts is only checked, and has no graph.
 pub(crate) fn build_graph(
     run: &Arc<Run>,
     occurrence: &PlayOccurrence,
     dir: &Path,
-) -> Result<(String, Dag), Vec<Diagnostic>> {
+) -> Result<Option<(String, Dag)>, Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.check_variable_files(host))?;
     let instance =
@@ -107,9 +108,12 @@ pub(crate) fn build_graph(
         hosts: batch.instance.batch.clone(),
         outline: PlayOutline::new(&steps),
     });
+    if batch.instance.batch.is_empty() && super::run::is_optional(occurrence) {
+        return Ok(None);
+    }
     let mut dag = Dag::new();
     dag::append(&mut dag, &[(steps, batch.hosts())], None, &synchronization_rules(run, &batch));
-    Ok((name, dag))
+    Ok(Some((name, dag)))
 }
 
 /// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
@@ -180,8 +184,9 @@ async fn run_selected(
     SelectedPlay { name, pattern, vars, hosts, scope }: SelectedPlay,
 ) -> Result<(), Vec<Diagnostic>> {
     run.package_tasks.begin_play();
+    let may_have_no_hosts = super::run::is_optional(occurrence);
     // Groups may be missing only because the inventory is incomplete.
-    if run.is_tolerant() {
+    if run.is_tolerant() || may_have_no_hosts {
         hosts::warn_about_unmatched_parts(run, &pattern, &occurrence.play.hosts);
     } else {
         check_pattern_matches(run, &pattern, &occurrence.play.hosts)?;
@@ -203,7 +208,9 @@ async fn run_selected(
                 prepare_without_running(run, occurrence, dir)
             })?;
         }
-        run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
+        if !may_have_no_hosts {
+            run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
+        }
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
     }

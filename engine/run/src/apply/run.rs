@@ -324,6 +324,15 @@ pub(crate) fn emit_warning(observer: &dyn Observer, warning: Diagnostic) {
         .observe(&Event::Warning { text: warning.to_string(), problem: Some(Arc::new(warning)) });
 }
 
+/// Returns true if a play may have no hosts without a warning.
+pub(crate) fn is_optional(occurrence: &PlayOccurrence) -> bool {
+    occurrence
+        .imports
+        .iter()
+        .chain([&occurrence.play.keywords])
+        .any(|keywords| keywords.is_optional())
+}
+
 /// Returns the variables of the imports and the play, lowest precedence first.
 pub(crate) fn play_variables(occurrence: &PlayOccurrence) -> Vars {
     occurrence

@@ -35,7 +35,8 @@ impl Session {
     ) -> Result<Session, Vec<Diagnostic>> {
         let config = Config::read();
         let sources = inventory_sources(hosts, &config);
-        let playbooks = if playbook.playbooks.is_empty() {
+        let is_default_playbook = playbook.playbooks.is_empty();
+        let playbooks = if is_default_playbook {
             vec![default_playbook(&sources)?]
         } else {
             playbook.playbooks.clone()

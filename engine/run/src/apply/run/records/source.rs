@@ -8,7 +8,7 @@ use language::files::checkout::repository_root;
 use language::files::project::Project;
 use language::locks::{lock, read};
 use playbook::controller_actions::traits;
-use playbook::{Item, Play, Task, short_name};
+use playbook::{Item, OPTIONAL_PLAY_VARIABLE, Play, Task, short_name};
 use protocol::hash_map::HashMap;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -88,8 +88,10 @@ impl RunSource {
         let (mut counts, mut has_set_variables) = (HashMap::<String, usize>::default(), false);
         for PlayOccurrence { play, imports, .. } in plays {
             // With other arguments, the same file deploys something else.
-            let has_arguments =
-                imports.iter().any(|import| has_set_variables || !import.vars.is_empty());
+            let has_arguments = imports.iter().any(|import| {
+                has_set_variables
+                    || import.vars.iter().any(|(name, _)| name != OPTIONAL_PLAY_VARIABLE)
+            });
             has_set_variables |= imports.is_empty() && sets_variables(&play);
             let shared_file = (may_share && !has_arguments).then(|| name_of(&play.path));
             playbooks.shared.extend(shared_file.clone());
