@@ -41,7 +41,6 @@ use host::rollback;
 use host::state::{leftovers, pending_handlers, run_lock, store};
 use host::{BlobSource, Host};
 use output::MessageWriter;
-use protocol::messages;
 use protocol::messages::{LockResponse, RunIdentity};
 use protocol::outcome::Failure;
 use protocol::wire::{FromAgent, Hello, ToAgent};
@@ -135,7 +134,7 @@ fn exit_code(result: io::Result<()>) -> ExitCode {
 }
 
 /// Serves one connection until the controller sends `Stop` or disconnects, then kills any running
-/// program. The controller may be `engine`, or a program that sends [`messages::ToAgent`].
+/// program. The controller may be `engine`, or a program that sends [`protocol::messages::ToAgent`].
 ///
 /// # Errors
 /// The connection breaks, a message is malformed, or a module keeps running after its timeout.
@@ -272,7 +271,8 @@ fn send_hello(
         notices,
         ..Hello::new(user.to_owned(), filesystem_id)
     });
-    messages::write_frame(output, &hello)?;
+    output.write_all(&hello.to_frame()?)?;
+    output.flush()?;
     let mut runner_state = RunnerState::default();
     runner_state.records.journal.claim = claim;
     Ok(runner_state)
@@ -346,7 +346,7 @@ fn route_messages(
     run_stopped: &AtomicBool,
 ) -> io::Result<()> {
     loop {
-        let message = messages::read_frame(&mut input)?
+        let message = ToAgent::read_frame(&mut input)?
             .ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
         rollback::access::record_heartbeat();
         // Both receivers live as long as the runner, which only ends after `Stop` or with the

@@ -292,7 +292,7 @@ impl Agent {
             speculative,
             "sending a request"
         );
-        match messages::encode(&ToAgent::Run(request)) {
+        match ToAgent::Run(request).to_frame() {
             // If this fails, the reader is about to report the cause to all pending requests.
             Ok(frame) => drop(
                 self.frames.send(Compression::new(self.link.clone()).maybe_compress(frame)).await,
@@ -455,7 +455,7 @@ impl Agent {
             loop {
                 tokio::time::sleep(messages::LOCK_HEARTBEAT_INTERVAL).await;
                 let (Some(frames), Ok(heartbeat)) =
-                    (frames.upgrade(), messages::encode(&ToAgent::Heartbeat))
+                    (frames.upgrade(), ToAgent::Heartbeat.to_frame())
                 else {
                     return;
                 };
@@ -551,7 +551,7 @@ impl Agent {
     async fn stop_with_timeout(&self, timeout: Duration) {
         let is_idle = lock(&self.pending).requests.is_empty();
         let final_frame =
-            if is_idle { messages::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
+            if is_idle { ToAgent::Stop.to_frame().unwrap_or_default() } else { CLOSE };
         let _ = self.frames.send(final_frame).await;
         let mut ended = self.exited.clone();
         let _ = tokio::time::timeout(timeout, ended.wait_for(|ended| *ended)).await;
@@ -583,7 +583,7 @@ fn is_local(file_system_id: &str) -> bool {
 
 /// Encodes a message as a frame of the wire protocol.
 fn encode_frame(message: &ToAgent) -> Result<Vec<u8>> {
-    messages::encode(message).map_err(|e| {
+    message.to_frame().map_err(|e| {
         Box::new(
             Diagnostic::new(Kind::System, "a message to the agent cannot be sent")
                 .note(e.to_string()),

@@ -5,7 +5,7 @@ use super::contents::ContentStore;
 use super::startup::executable::{Executable, UploadFormat};
 use super::startup::sealing::seal;
 use formats::sealed_stream::StreamKey;
-use protocol::messages::{self, FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES};
+use protocol::messages::{FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES};
 use protocol::wire::{FromAgent, ToAgent};
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
@@ -69,7 +69,7 @@ pub(super) async fn read_frame(
     }
     let mut bytes = vec![0; length];
     reader.read_exact(&mut bytes).await?;
-    messages::decode(&bytes).map(Some)
+    FromAgent::from_payload(&bytes).map(Some)
 }
 
 /// Streams content in chunks. If it exceeds `max_bytes` bytes, only its size is sent.
@@ -84,7 +84,7 @@ pub(super) fn send_content(
         |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
     let result = contents.reader(&hash).and_then(|(size, reader)| {
         if size > max_bytes {
-            send(messages::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
+            send(ToAgent::LargeBlob { hash: hash.clone(), size }.to_frame());
             return Ok(());
         }
         let mut reader = BufReader::new(reader);
@@ -96,11 +96,8 @@ pub(super) fn send_content(
                 .take(chunk_size)
                 .read_to_end(&mut data)
                 .and_then(|_| reader.fill_buf());
-            let (last, length) = (remaining.map_err(|e| e.to_string())?.is_empty(), data.len());
-            let frame = messages::encode_with_capacity(
-                &ToAgent::Blob { hash: hash.clone(), data, last },
-                length,
-            );
+            let last = remaining.map_err(|e| e.to_string())?.is_empty();
+            let frame = ToAgent::Blob { hash: hash.clone(), data, last }.to_frame();
             if !send(frame.map(|frame| compression.maybe_compress(frame))) || last {
                 return Ok(());
             }
@@ -112,7 +109,7 @@ pub(super) fn send_content(
         }
     });
     if let Err(why) = result {
-        send(messages::encode(&ToAgent::NoBlob { hash, why }));
+        send(ToAgent::NoBlob { hash, why }.to_frame());
     }
 }
 
@@ -120,7 +117,7 @@ pub(super) fn send_content(
 pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Vec<u8>>) {
     tracing::debug!(machine = agent.machine.name, "uploading the full agent");
     let send = async |message: ToAgent| {
-        if let Ok(frame) = messages::encode(&message) {
+        if let Ok(frame) = message.to_frame() {
             // If the agent has exited, it no longer needs a reply.
             let _ = frames.send(frame).await;
         }

@@ -4,6 +4,7 @@
 //! They are sent as [`frames`](crate::messages::frames) over the agent's stdin and stdout. File
 //! content is referenced by its digest and sent only on request.
 
+mod codec;
 mod encoded;
 mod handlers;
 mod request;

@@ -3,7 +3,6 @@
 //! many tasks do.
 
 use super::work::failure_response;
-use protocol::messages;
 use protocol::outcome::Failure;
 use protocol::wire::FromAgent;
 use std::io::{self, BufWriter, Write};
@@ -56,17 +55,16 @@ impl<W: Write> MessageWriter<W> {
 /// Encodes a message. A module response that is too large is replaced by a failure that reports
 /// this.
 fn encode_frame(message: FromAgent) -> io::Result<Vec<u8>> {
-    match (messages::encode(&message), message) {
+    match (message.to_frame(), message) {
         (Err(error), FromAgent::Done(done)) if error.kind() == io::ErrorKind::InvalidData => {
             let failure = Failure::new(format!("the module's result is too large to send: {error}"))
                 .hint("the changes were not rolled back; make the command write its output to a file instead");
             let (id, changes) = (done.response.id, done.response.changes);
-            messages::encode(&FromAgent::Done(
-                failure_response(id, failure.clone(), changes).into(),
-            ))
-            .or_else(|_| {
-                messages::encode(&FromAgent::Done(failure_response(id, failure, Vec::new()).into()))
-            })
+            FromAgent::Done(failure_response(id, failure.clone(), changes).into())
+                .to_frame()
+                .or_else(|_| {
+                    FromAgent::Done(failure_response(id, failure, Vec::new()).into()).to_frame()
+                })
         }
         (frame, _) => frame,
     }

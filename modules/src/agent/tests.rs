@@ -196,9 +196,7 @@ fn consecutive_responses_share_one_write() {
     forward_events(&mut MessageWriter::new(&mut writes), &events, &ChildProcesses::default())
         .expect("a clean end");
     let frames = |ids: &[u64]| {
-        ids.iter()
-            .flat_map(|id| messages::encode(&done(*id)).expect("a frame"))
-            .collect::<Vec<u8>>()
+        ids.iter().flat_map(|id| done(*id).to_frame().expect("a frame")).collect::<Vec<u8>>()
     };
     assert_eq!(writes.0, [frames(&[1, 2, 3]), frames(&[4])]);
 }

@@ -33,7 +33,7 @@ impl<R: Read> Input<R> {
             return Ok(read_frame::<messages::ToAgent>(&mut self.inner)?.map(ToAgent::from));
         }
         // A frame starts with its length, so this stops within a frame that is not `Begin`.
-        let (begin, mut start) = (encode(&ToAgent::Begin)?, Vec::new());
+        let (begin, mut start) = (ToAgent::Begin.to_frame()?, Vec::new());
         while start.len() < begin.len() && begin.starts_with(&start) {
             if self.inner.by_ref().take(1).read_to_end(&mut start)? == 0 {
                 return Ok(None);
@@ -55,7 +55,7 @@ impl<R: Read> Read for Input<R> {
                 return self.inner.read(buffer);
             }
             let Some(message) = self.next_message()? else { return Ok(0) };
-            self.frame = Cursor::new(encode(&message)?);
+            self.frame = Cursor::new(message.to_frame()?);
         }
         self.frame.read(buffer)
     }
@@ -80,7 +80,7 @@ impl<W: Write> Write for Output<W> {
             && let Some(payload) = rest.get(..u32::from_le_bytes(*length) as usize)
         {
             let (message, frame_bytes) =
-                (messages::decode::<FromAgent>(payload)?, length.len() + payload.len());
+                (FromAgent::from_payload(payload)?, length.len() + payload.len());
             self.unsent.drain(..frame_bytes);
             for message in released::from_agent(message) {
                 self.inner.write_all(&encode(&message)?)?;

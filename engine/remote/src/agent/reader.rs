@@ -9,7 +9,7 @@ use crate::package_files::archives::ArchiveClaims;
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
-use protocol::messages::{self, Response, Status};
+use protocol::messages::{Response, Status};
 use protocol::wire::{FromAgent, ToAgent};
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -185,7 +185,7 @@ impl Reader {
                         // Sent first, because the agent reads only until it has what it requested.
                         let blobs = upcoming_contents::read_small(&contents, upcoming);
                         if !blobs.is_empty()
-                            && let Ok(frame) = messages::encode(&ToAgent::SmallBlobs(blobs))
+                            && let Ok(frame) = ToAgent::SmallBlobs(blobs).to_frame()
                         {
                             // If the agent has exited, it needs no content.
                             let _ = frames.blocking_send(compression.maybe_compress(frame));
@@ -205,9 +205,8 @@ impl Reader {
                         (self.contents.clone(), Compression::new(self.link.clone()));
                     tokio::task::spawn_blocking(move || {
                         // The agent never requests more than fits in one message.
-                        let encoded = messages::encode(&ToAgent::SmallBlobs(
-                            contents.read_small_contents(hashes),
-                        ));
+                        let encoded =
+                            ToAgent::SmallBlobs(contents.read_small_contents(hashes)).to_frame();
                         let _ = encoded
                             .map(|frame| frames.blocking_send(compression.maybe_compress(frame)));
                     });
@@ -221,7 +220,7 @@ impl Reader {
     fn reply_with(&self, reply: impl Future<Output = ToAgent> + Send + 'static) {
         let frames = self.frames.clone();
         tokio::spawn(async move {
-            let frame = messages::encode(&reply.await);
+            let frame = reply.await.to_frame();
             if let Some((frames, frame)) = frames.upgrade().zip(frame.ok()) {
                 // If the agent has exited, it no longer needs a reply.
                 let _ = frames.send(frame).await;

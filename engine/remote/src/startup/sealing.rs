@@ -2,7 +2,6 @@
 
 use super::bootstrap::AgentProcess;
 use formats::sealed_stream::{DECLINED, KeyPair, StreamKey, record_buffer};
-use protocol::messages;
 use protocol::value::Value;
 use protocol::wire::{Operation, ToAgent};
 use std::io;
@@ -64,7 +63,7 @@ fn log_line(mut frame: &[u8]) -> Option<String> {
     if frame.len() > MAX_LOGGED_FRAME_BYTES {
         return None;
     }
-    let ToAgent::Run(request) = messages::read_frame(&mut frame).ok()?? else { return None };
+    let ToAgent::Run(request) = ToAgent::read_frame(&mut frame).ok()?? else { return None };
     if !matches!(request.operation, Operation::RunModule) {
         return None;
     }
