@@ -3,9 +3,10 @@
 
 use super::{Plan, PlannedChange, PlannedResult};
 use crate::event::Status;
+use crate::unified_diff::diff_lines;
 use protocol::model::kind::Kind;
 use protocol::value::UNKNOWN_PLACEHOLDER;
-use similar::{ChangeTag, TextDiff};
+use similar::ChangeTag;
 use std::collections::BTreeMap;
 
 /// The maximum number of changed lines to show.
@@ -99,8 +100,9 @@ fn changed_lines(planned: &str, current: &str, common_side: CommonSide) -> Vec<S
         ChangeTag::Insert => Some('+'),
         ChangeTag::Equal => None,
     };
-    let diff = TextDiff::from_slices(&old, &new);
-    diff.iter_all_changes()
+    diff_lines(&old, &new)
+        .iter()
+        .flat_map(|edit| edit.iter_changes(&old, &new))
         .filter_map(|change| {
             Some(format!("{}{}", sign(change.tag())?, change.value().trim_end_matches('\n')))
         })
