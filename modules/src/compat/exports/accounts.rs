@@ -22,7 +22,7 @@ pub mod pamd {
 }
 
 pub mod sudoers {
-    pub use crate::compat::arguments::sudoers::Args;
+    pub use ::system::accounts::sudoers::released::Args;
     pub use ::system::accounts::sudoers::{MODULE, MODULE_TRAITS, State, Validation};
 }
 

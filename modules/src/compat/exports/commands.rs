@@ -32,7 +32,7 @@ pub mod script {
 }
 
 pub mod shell {
-    pub use crate::compat::arguments::shell::Args;
+    pub use ::system::commands::shell::released::Args;
     pub use ::system::commands::shell::{MODULE, MODULE_TRAITS};
 }
 

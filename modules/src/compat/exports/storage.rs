@@ -5,7 +5,7 @@ pub mod crypttab {
 }
 
 pub mod filesystem {
-    pub use crate::compat::arguments::filesystem::Args;
+    pub use ::system::storage::filesystem::released::Args;
     pub use ::system::storage::filesystem::{MODULE, MODULE_TRAITS, State};
 }
 

@@ -13,6 +13,6 @@ pub mod haproxy {
 }
 
 pub mod uri {
-    pub use crate::compat::arguments::uri::Args;
+    pub use ::system::web::uri::released::Args;
     pub use ::system::web::uri::{BodyFormat, Follow, MODULE, MODULE_TRAITS};
 }
