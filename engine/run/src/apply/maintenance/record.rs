@@ -2,7 +2,7 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
-use crate::apply::run::records::queries::Login;
+use crate::apply::run::records::queries::{Login, has_separate_state};
 use futures::future::BoxFuture;
 use host::ledger::{Query, Summary};
 use host::unstable::{DeploymentSummary, Generation, PartSummary};
@@ -186,8 +186,13 @@ impl Run {
     ) -> IndexSet<String> {
         let mut users = IndexSet::new();
         let is_in_inventory = |name: &str| read(&self.fleet.inventory).hosts.contains_key(name);
-        // On the controller, root and the other users serve unrelated projects.
+        // On the controller, root and the other users serve unrelated projects. If this user has
+        // applied here, the user's own part names the others.
+        let is_self_contained = connection.kind == ConnectionKind::Local
+            && record.deployments(self.options.project.as_deref()).next().is_some();
         if is_in_inventory(&record.host)
+            && !is_self_contained
+            && !has_separate_state(connection)
             && record.summaries().all(|summary| summary.root_has_records)
         {
             users.extend(

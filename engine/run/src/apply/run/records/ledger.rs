@@ -350,13 +350,16 @@ impl Run {
         {
             self.remotes.restart_ended_agents(host).await;
         }
-        // If only other users have run tasks, the login user's part must point to them.
+        // If only other users have run tasks, the login user's part must point to them. Commands
+        // find root's part without that, except on the controller.
         let agents = self.remotes.agent_targets(host);
-        if has_changed
-            && exit != Some(HostExit::Unreachable)
-            && !self.is_stopped()
-            && agents.iter().all(|(_, user)| user.as_ref().is_some_and(|user| user.user != "root"))
-            && let Some((connection, _)) = agents.first()
+        if let Some((connection, _)) = agents.first()
+            && agents.iter().all(|(_, user)| user.is_some())
+            && (connection.kind == transport::ConnectionKind::Local
+                || has_changed
+                    && exit != Some(HostExit::Unreachable)
+                    && !self.is_stopped()
+                    && agents.iter().flat_map(|(_, user)| user).all(|user| user.user != "root"))
             && let Err(error) = self.query_ledger::<()>(&(connection.clone(), None), &query).await
         {
             tracing::debug!(host, error = error.summary, "the login user does not record the run");

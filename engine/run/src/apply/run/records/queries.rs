@@ -139,6 +139,16 @@ impl LedgerUsage {
     }
 }
 
+/// Returns true if the connection is local, and the user has chosen another state directory. Root's
+/// records then belong to it only if it names root.
+pub(crate) fn has_separate_state(connection: &Connection) -> bool {
+    let path = |variable| std::env::var_os(variable).map(std::path::PathBuf::from);
+    let default = path("HOME").map(|home| home.join(".local/state"));
+    connection.kind == ConnectionKind::Local
+        && path("XDG_STATE_HOME")
+            .is_some_and(|chosen| chosen.is_absolute() && Some(chosen) != default)
+}
+
 /// Extracts the answer to a query from a host's response.
 pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, completion: &Completion) -> Result<T> {
     completion.ledger_answer().map_err(|reason| remote::unreadable_ledger_error(host, &reason))
