@@ -1,4 +1,4 @@
-# Four nodes as local directories and processes, without root. The binary is the mock that `cargo build --release` builds.
+# Four nodes as local directories and processes, without root. The binary is the mock that the README's demo builds.
 #   engine apply -i inventory/local.yaml
 #   engine apply -i inventory/local.yaml -e loom_state=absent
 loom:
@@ -8,7 +8,8 @@ loom:
     loom_local: true
     loom_target: "{{ inventory_dir }}/../target"
     loom_binary: "{{ lookup('first_found', [
-        loom_target ~ '/x86_64-unknown-linux-gnu/release/loom', loom_target ~ '/aarch64-unknown-linux-gnu/release/loom'
+        loom_target ~ '/x86_64-unknown-linux-gnu/release/loom', loom_target ~ '/aarch64-unknown-linux-gnu/release/loom',
+        loom_target ~ '/x86_64-unknown-linux-gnu/quick/loom', loom_target ~ '/aarch64-unknown-linux-gnu/quick/loom'
       ]) }}"
     # The nodes' directory, and the first port that they use.
     loom_root: "{{ lookup('env', 'HOME') }}/.local/share/loom"

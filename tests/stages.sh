@@ -43,19 +43,24 @@ finish() {
   exit "$failed"
 }
 
-# Compiles with Clippy's driver, which also lints. `cargo clippy` would compile every crate a second time.
-linting_cargo() {
-  RUSTC_WORKSPACE_WRAPPER=$(rustc --print sysroot)/bin/clippy-driver CLIPPY_ARGS=-Dwarnings cargo "$@"
+# Runs Cargo for the tests. It normally uses the same profile, features and compiler as the README's demo, and reuses that build. CI has
+# no such build, so it compiles with Clippy's driver, which takes a fifth of the time that a separate `cargo clippy` would add.
+test_cargo() {
+  if [ -z "${CI:-}" ]; then
+    cargo "$@"
+  else
+    RUSTC_WORKSPACE_WRAPPER=$(rustc --print sysroot)/bin/clippy-driver CLIPPY_ARGS=-Dwarnings cargo "$@"
+  fi
 }
 
 build_tests() {
   # Tests contain the path of the checkout, but Cargo would accept a target directory from another checkout as fresh.
-  if [ "$(cat "$target/checkout" 2>/dev/null)" != "$PWD" ]; then
+  if [ -e "$target/checkout" ] && [ "$(cat "$target/checkout")" != "$PWD" ]; then
     find engine modules tests -name '*.rs' -exec touch {} +
-    mkdir -p "$target"
-    printf '%s' "$PWD" >"$target/checkout"
   fi
-  linting_cargo build --locked --profile quick --all-targets
+  mkdir -p "$target"
+  printf '%s' "$PWD" >"$target/checkout"
+  test_cargo build --locked --profile quick --workspace --all-targets
 }
 
 build_packages() {
@@ -77,6 +82,6 @@ nextest_stage() { # NAME NEXTEST_PROFILE CARGO_PROFILE OPTION...
   rm -f "$report"
   # Tests spend much of their time waiting.
   NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} ENGINE_BIN_DIR=$builds/$3 \
-    stage "$1" linting_cargo nextest run --cargo-profile quick --profile "$2" "${@:4}"
+    stage "$1" test_cargo nextest run --workspace --cargo-profile quick --profile "$2" "${@:4}"
   [ ! -e "$report" ] || reports+=("$report")
 }

@@ -45,9 +45,9 @@ pub fn block(start: &str) -> Vec<String> {
 /// Returns the arguments of a README command that runs `engine`, directly or through Cargo. Returns
 /// `None` for other programs.
 pub fn engine_arguments(command: &str) -> Option<Vec<&str>> {
-    let command = command.strip_prefix("cargo build --release && ").unwrap_or(command);
+    let command = command.strip_prefix("cargo build --profile quick && ").unwrap_or(command);
     let mut rest = command
-        .strip_prefix("cargo run --release --bin engine -- ")
+        .strip_prefix("cargo run --profile quick --bin engine -- ")
         .or_else(|| command.strip_prefix("engine "))?;
     let mut arguments = Vec::new();
     while !rest.is_empty() {
