@@ -1,4 +1,4 @@
-//! The records that commit 9a7c455f wrote still work: ledger 2, undo data 1, journals, pending
+//! The records that commits 9a7c455f and 907c5814 wrote still work: ledger 2, undo data 1, journals, pending
 //! handlers, fact snapshots, saved plans and machine records.
 
 use crate::support::project::Project;
@@ -16,7 +16,7 @@ fn project_from(fixture: &str) -> Project {
     let project = Project::new(&[("hosts", "web ansible_connection=local\n")]);
     let site = project.path("").canonicalize().unwrap();
     let owner = site.metadata().unwrap();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/9a7c455f").join(fixture);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(fixture);
     let mut pending = vec![root.clone()];
     while let Some(path) = pending.pop() {
         if path.is_dir() {
@@ -40,7 +40,7 @@ fn project_from(fixture: &str) -> Project {
 
 /// Returns the project `records`, with its files as the recorded run left them.
 fn applied_project() -> Project {
-    let project = project_from("records");
+    let project = project_from("9a7c455f/records");
     project.write("out/conf/settings", "workers=2\n");
     project.write("out/motd", "welcome\n");
     project.write("out/hosts", HOSTS_AFTER_RUN);
@@ -106,7 +106,7 @@ fn undo_restores_the_state_before_the_recorded_run() {
 
 #[test]
 fn a_failed_run_is_resumed_with_its_handler() {
-    let project = project_from("interrupted");
+    let project = project_from("9a7c455f/interrupted");
     project.write("log", "once\n");
     project.write("settings", "workers=2\n");
     project.write("open", "");
@@ -116,7 +116,7 @@ fn a_failed_run_is_resumed_with_its_handler() {
 
 #[test]
 fn a_diff_uses_the_snapshot() {
-    let project = project_from("snapshot");
+    let project = project_from("9a7c455f/snapshot");
     let site = project.lines("site.yaml").join("\n");
     project.write("site.yaml", "- {hosts: all, gather_facts: false, tasks: []}");
     let script = "git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm base";
@@ -129,7 +129,7 @@ fn a_diff_uses_the_snapshot() {
 
 #[test]
 fn a_saved_plan_with_hidden_and_conditional_tasks_is_applied() {
-    let project = project_from("saved-plan");
+    let project = project_from("9a7c455f/saved-plan");
     ["secret", "conditional", "same", "included"]
         .iter()
         .for_each(|name| project.write(name, "before"));
@@ -143,7 +143,7 @@ fn a_saved_plan_with_hidden_and_conditional_tasks_is_applied() {
 
 #[test]
 fn a_machine_is_started_and_not_replaced() {
-    let project = project_from("machine");
+    let project = project_from("9a7c455f/machine");
     project.write("site.yaml", "- hosts: all\n  tasks: []\n");
     // The state directory's name depends on the inventory's path.
     let hosts = project.run(0, "inventory -i vms.yaml --list");
@@ -153,4 +153,23 @@ fn a_machine_is_started_and_not_replaced() {
 
     let plan = project.run(0, "plan -i vms.yaml");
     assert!(plan.contains("Machines: 1 to start."), "{plan}");
+}
+
+#[test]
+fn a_saved_plan_whose_digest_omits_its_calls_is_applied() {
+    let project = project_from("907c5814/saved-plan");
+    project.write("settings", "before");
+    let output = project.run(0, "apply plan.json");
+    assert!(project.lines("settings") == ["x"] && project.path("handled").exists(), "{output}");
+}
+
+#[test]
+fn a_pending_handler_belongs_to_the_project_of_its_notifier() {
+    let project = project_from("907c5814/pending-handler");
+    project.write("settings", "x");
+    project.write("ready", "");
+    project.run(0, "apply --yes -i hosts site.yaml --project other");
+    assert!(project.lines("log").is_empty());
+    project.run(0, APPLY);
+    assert_eq!(project.lines("log"), ["restarted"]);
 }
