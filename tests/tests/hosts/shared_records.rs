@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use tests::program::{agents, binary_path};
 use tests::{Hosts, Program};
 
 /// Returns a function that writes the given play keys to `site.yaml`, and runs `engine` as a login.
@@ -162,4 +163,39 @@ fn destroy_keeps_what_an_rpm_or_another_project_needs() {
         0,
         "! nft list ruleset | grep 'dport 8443' && ! getent group spare && getent group shop",
     );
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_local_user_needs_roots_part_only_after_using_become() {
+    let hosts = Hosts::for_test(1, &[]);
+    for program in agents().into_iter().chain([binary_path("engine")]) {
+        let installed = hosts.root(0).join("usr/local/bin").join(program.file_name().unwrap());
+        std::fs::copy(program, installed).unwrap();
+    }
+    let play = |name: &str, keywords: &str| {
+        let task = format!("copy: {{dest: /tmp/{name}, content: x}}");
+        format!(
+            "echo '- {{hosts: all, gather_facts: false, {keywords} tasks: [{task}]}}' >/srv/{name}.yaml"
+        )
+    };
+    let plays =
+        [play("other", ""), play("plain", ""), play("escalated", "become: true,")].join("; ");
+    hosts.sh(0, &format!("{plays}; echo 'here ansible_connection=local' >/srv/hosts"));
+    hosts.sh(0, "cd /srv; engine apply --yes -i hosts other.yaml; useradd -m plain");
+    let exit_code = |user: &str, command: &str| {
+        let output =
+            hosts.run(0, &format!("su {user} -c 'cd /srv; engine {command} -i hosts'")).unwrap();
+        (output.status.code().unwrap(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    // `plain` cannot use sudo.
+    for command in ["apply --yes --prune plain.yaml", "drift", "history", "undo --yes plain.yaml"] {
+        let (code, errors) = exit_code("plain", command);
+        assert!(code == 0 && !errors.contains("root"), "{command}: {errors}");
+    }
+    // The second apply runs no task as `ubuntu`, whose part must still lead to root's.
+    assert_eq!(exit_code("ubuntu", "apply --yes plain.yaml").0, 0);
+    assert_eq!(exit_code("ubuntu", "apply --yes escalated.yaml").0, 0);
+    hosts.sh(0, "echo edited >/tmp/escalated");
+    assert_eq!(exit_code("ubuntu", "drift").0, 2);
 }

@@ -2,6 +2,7 @@
 //! journalled module request, so a task may have several. A run that resumes an interrupted one
 //! replays their results, up to the first unfinished step.
 
+use super::queries::has_separate_state;
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
 use indexmap::IndexSet;
@@ -266,8 +267,20 @@ impl Run {
         runs
     }
 
+    /// Returns true if a task of the host has the keyword `become`, or may have it once it is included.
+    fn plays_may_become(&self, host: &str) -> bool {
+        let plays = lock(&self.upcoming_plays);
+        plays.iter().flat_map(|play| play.outline.steps_of(host)).any(|entry| {
+            entry.step.is_include() || entry.step.context.innermost_keyword("become").is_some()
+        })
+    }
+
     async fn query_root_journal(&self, host: &str, project: &str) -> Result<Vec<String>> {
-        let (connection, _) = self.connection_and_user(host)?;
+        let (connection, become_user) = self.connection_and_user(host)?;
+        if has_separate_state(&connection) && become_user.is_none() && !self.plays_may_become(host)
+        {
+            return Ok(Vec::new());
+        }
         let _permit = self.limits.forks.acquire().await;
         if !self.remotes.ledger(&connection, None).await?.roots {
             return Ok(Vec::new());
