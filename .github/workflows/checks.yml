@@ -25,6 +25,25 @@ jobs:
       - run: git config --system --add safe.directory "$PWD"
       - run: .ci/run
 
+  macos:
+    # A release builds macOS itself, and publishes the Linux packages even if that fails.
+    if: github.ref_type != 'tag'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/toolchain
+        with:
+          targets: aarch64-apple-darwin
+      - name: Install the cross-compiler for the C dependencies
+        run: |
+          python3 -m venv "$RUNNER_TEMP/zig"
+          "$RUNNER_TEMP/zig/bin/pip" install cargo-zigbuild
+          echo "$RUNNER_TEMP/zig/bin" >>"$GITHUB_PATH"
+      - run: cargo-zigbuild check --locked --target aarch64-apple-darwin -p engine
+
   workflows:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

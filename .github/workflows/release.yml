@@ -14,6 +14,8 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
+    outputs:
+      failed: ${{ steps.release.outputs.failed }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -31,20 +33,41 @@ jobs:
           python3 -m venv "$RUNNER_TEMP/zig"
           "$RUNNER_TEMP/zig/bin/pip" install cargo-zigbuild
           echo "$RUNNER_TEMP/zig/bin" >>"$GITHUB_PATH"
-      - run: .ci/release
+      - name: Build the packages
+        id: release
+        run: |
+          if ! .ci/release; then
+            failed=$(cat target/failed-targets)
+            echo "failed=$failed" >>"$GITHUB_OUTPUT"
+          fi
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
           name: packages
           path: target/packages
 
-  install:
+  # Fails the workflow, without stopping the release of the other targets.
+  all-targets-built:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - if: needs.build.outputs.failed != ''
+        env:
+          FAILED: ${{ needs.build.outputs.failed }}
+        run: |
+          echo "::error::There are no packages for $FAILED. See the log of the build job."
+          exit 1
+
+  install-linux:
     needs: build
     strategy:
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+        include:
+          - {runner: ubuntu-24.04, target: x86_64-unknown-linux-gnu}
+          - {runner: ubuntu-24.04-arm, target: aarch64-unknown-linux-gnu}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 15
-    steps:
+    steps: &install
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
@@ -53,6 +76,7 @@ jobs:
           name: packages
           path: site/releases/download/${{ github.ref_name }}
       - name: Install from a loopback server, and apply a saved plan
+        if: ${{ !contains(needs.build.outputs.failed, matrix.target) }}
         shell: bash
         run: |
           python3 -m http.server --bind 127.0.0.1 --directory site 8000 >/dev/null 2>&1 &
@@ -61,8 +85,19 @@ jobs:
           engine --version | grep -F "${GITHUB_REF_NAME#v} (${GITHUB_SHA:0:12})"
           tests/platforms/check -i localhost, -c local
 
+  install-macos:
+    needs: build
+    strategy:
+      matrix:
+        include:
+          - {runner: macos-15, target: aarch64-apple-darwin}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    steps: *install
+
   publish:
-    needs: [checks, install]
+    needs: [checks, build, install-linux, install-macos]
+    if: ${{ !cancelled() && needs.checks.result == 'success' && needs.install-linux.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -75,10 +110,21 @@ jobs:
         with:
           name: packages
           path: packages
+      - run: .ci/release-notes "$GITHUB_REF_NAME" >notes.md
+      - name: Withhold the macOS packages, which failed their test
+        if: needs.install-macos.result != 'success'
+        run: |
+          # The Homebrew formula names their archives.
+          rm -f packages/*-apple-darwin.* packages/*-macosx_* packages/engine.rb
+          sed -i -E '/-apple-darwin\.|-macosx_| engine\.rb$/d' packages/SHA256SUMS
+          printf '\n**This release has no macOS packages and no Homebrew formula: the installation test failed on macOS.**\n' >>notes.md
       - env:
           GH_TOKEN: ${{ github.token }}
+          FAILED: ${{ needs.build.outputs.failed }}
         run: |
-          .ci/release-notes "$GITHUB_REF_NAME" >notes.md
+          if [ -n "$FAILED" ]; then
+            printf '\n**These targets failed to build, so they have no packages, and their agents may be missing:** %s\n' "$FAILED" >>notes.md
+          fi
           options=(--verify-tag --title "${GITHUB_REF_NAME#v}" --notes-file notes.md)
           [[ $GITHUB_REF_NAME != *-* ]] || options+=(--prerelease)
           gh release create "$GITHUB_REF_NAME" "${options[@]}" packages/*

@@ -112,3 +112,47 @@ fn a_missing_static_library_stops_the_build_and_names_its_package() {
     workspace.sh(r#"cargo install --git "file://$PWD/clone" --root . engine && bin/engine"#);
     workspace.sh("rm bin/cc && cd clone && cargo run");
 }
+
+/// Runs `.ci/release` with mock compilers, of which `broken_target` fails. Returns the exit code,
+/// the packaged targets and the list of failed targets, one to a line.
+fn release_with_broken_target(broken_target: &str) -> String {
+    let workspace = Workspace::new();
+    let rustc = r#"case $1 in -vV) echo 'host: x86_64-unknown-linux-gnu' ;; *) echo "$PWD/../sysroot" ;; esac"#;
+    let cargo = r#"while [ $# -gt 0 ]; do
+          case $1 in --target) target=$2 ;; --profile) profile=$2 ;; esac
+          shift
+        done
+        [ "$target" != "$BROKEN" ] || exit 101
+        mkdir -p "target/$target/$profile" && cd "target/$target/$profile"
+        touch engine engine-agent engine-core-agent && cp ../../../../bin/packaging ."#;
+    let packaging = r#"test -e "$2" && touch "target/packages/$6""#;
+    for (name, script) in [
+        ("bin/rustc", rustc),
+        ("bin/cargo", cargo),
+        ("bin/cargo-zigbuild", cargo),
+        ("bin/packaging", packaging),
+        ("bin/aarch64-linux-gnu-gcc", ""),
+        ("clone/.ci/crates", ""),
+    ] {
+        workspace.write(name, &format!("#!/bin/sh\n{script}\n"));
+    }
+    workspace.sh(&format!(
+        r#"for target in x86_64-unknown-linux-gnu aarch64-unknown-linux-gnu aarch64-apple-darwin; do
+          mkdir -p sysroot/lib/rustlib/$target/lib
+        done
+        chmod +x bin/* clone/.ci/crates && cd clone && cp "$SOURCE/../.ci/release" .ci
+        BROKEN={broken_target} .ci/release >/dev/null 2>&1 && echo 0 || echo $?
+        echo $(ls target/packages)
+        cat target/failed-targets 2>/dev/null || true"#
+    ))
+}
+
+#[test]
+fn a_release_packages_the_targets_that_build_and_reports_the_others() {
+    let [native, arm, macos] =
+        ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu", "aarch64-apple-darwin"];
+    assert_eq!(release_with_broken_target("none"), format!("0\n{macos} {arm} {native}\n"));
+    assert_eq!(release_with_broken_target(macos), format!("1\n{arm} {native}\n{macos}\n"));
+    assert_eq!(release_with_broken_target(arm), format!("1\n{macos} {native}\n{arm}\n"));
+    assert_eq!(release_with_broken_target(native), "1\n\n", "nothing may be published");
+}

@@ -130,7 +130,8 @@ pub fn umask() -> u32 {
 /// Sets the process's umask.
 pub(crate) fn set_umask(mask: u32) {
     UMASK.store(mask, Ordering::Relaxed);
-    rustix::process::umask(rustix::fs::Mode::from_bits_truncate(mask));
+    // `RawMode` has 16 bits on macOS, and a umask needs only nine.
+    rustix::process::umask(rustix::fs::Mode::from_bits_truncate(mask as rustix::fs::RawMode));
 }
 
 /// The system call cannot read the umask without changing it, for all threads.
