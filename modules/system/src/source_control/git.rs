@@ -92,6 +92,18 @@ struct Git<'a> {
     args: &'a Args,
     repo_url: RepoUrl,
     dest: PathBuf,
+    /// The shell words that start SSH.
+    ssh_program: String,
+}
+
+/// Returns the SSH command that the task's or the host's environment selects. As in Ansible,
+/// `GIT_SSH` has precedence.
+fn ssh_program(host: &Host) -> String {
+    let variable = |name| host.env_var(name).filter(|value| !value.is_empty());
+    variable("GIT_SSH")
+        .map(|path| formats::shell::quoted(&path))
+        .or_else(|| variable("GIT_SSH_COMMAND"))
+        .unwrap_or_else(|| "ssh".to_owned())
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -109,7 +121,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "parameters are mutually exclusive: separate_git_dir|bare",
         ));
     }
-    let git = Git { args, repo_url: RepoUrl::parse(&args.repo), dest };
+    let git =
+        Git { args, repo_url: RepoUrl::parse(&args.repo), dest, ssh_program: ssh_program(host) };
     let config = if args.bare { git.dest.join("config") } else { git.dest.join(".git") };
     if args.dest.is_none() || host.files().stat_followed(&config)?.is_none() {
         return git.clone_new(host);
@@ -151,7 +164,7 @@ impl Git<'_> {
 
     /// Returns the value of `GIT_SSH_COMMAND` for the task's host key, key file and SSH options.
     fn ssh_command(&self) -> String {
-        let mut line = "ssh -o BatchMode=yes".to_string();
+        let mut line = format!("{} -o BatchMode=yes", self.ssh_program);
         match (self.args.accept_hostkey, self.args.accept_newhostkey) {
             (true, _) => line.push_str(" -o StrictHostKeyChecking=no"),
             (_, true) => line.push_str(" -o StrictHostKeyChecking=accept-new"),

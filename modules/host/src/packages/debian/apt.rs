@@ -453,13 +453,8 @@ impl Packages<'_> {
         argv.extend(args.iter().map(|w| w.to_string()));
         let mut environment = untranslated_locale();
         environment.extend(
-            [
-                ("DEBIAN_FRONTEND", "noninteractive"),
-                ("DEBIAN_PRIORITY", "critical"),
-                ("APT_LISTCHANGES_FRONTEND", "none"),
-                ("NEEDRESTART_MODE", "l"),
-            ]
-            .map(|(k, v)| (k.to_string(), v.to_string())),
+            [("DEBIAN_FRONTEND", "noninteractive"), ("DEBIAN_PRIORITY", "critical")]
+                .map(|(k, v)| (k.to_string(), v.to_string())),
         );
         Command { environment, ..Command::new(argv) }
     }

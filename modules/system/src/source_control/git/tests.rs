@@ -43,8 +43,12 @@ fn submodules_beside_the_repository_get_no_login() {
     let args = json!({"repo": "https://me:s3cret@host/team/app", "dest": work_tree});
     let args = Args::parse("git", Value::from_json(&args).as_map().expect("a dictionary"))
         .expect("arguments");
-    let checkout =
-        Git { repo_url: RepoUrl::parse(&args.repo), dest: work_tree.clone(), args: &args };
+    let checkout = Git {
+        repo_url: RepoUrl::parse(&args.repo),
+        dest: work_tree.clone(),
+        args: &args,
+        ssh_program: "ssh".into(),
+    };
     for step in checkout.submodule_sync_commands() {
         assert!(!step.command_line().contains("s3cret"), "{}", step.command_line());
         let done = Command::new(&step.argv[0])
