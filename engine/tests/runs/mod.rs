@@ -19,6 +19,7 @@ mod originals;
 mod orphans;
 mod ownership;
 mod pipelining;
+mod programs;
 mod prune;
 mod prune_order;
 mod prune_selection;

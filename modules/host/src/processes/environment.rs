@@ -6,6 +6,7 @@ pub use crate::state_files::private_directory::PrivateDirectory;
 use crate::state_files::private_directory::write_private_executable;
 use crate::{Command, Host, Output};
 pub use formats::calendar::{CivilTime, civil_from_days};
+use formats::shell::{needs_quotes, quoted};
 use protocol::arguments::PathExpansionContext;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
@@ -108,13 +109,35 @@ impl Host {
         arguments: &[String],
         cwd: Option<PathBuf>,
     ) -> Result<Option<Output>, ModuleError> {
-        let command_line = std::iter::once(name.to_string())
-            .chain(arguments.iter().cloned())
-            .collect::<Vec<_>>()
-            .join(" ");
+        let join =
+            |words: &[String]| words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
+        self.execute_script_in_shell(
+            "/bin/sh",
+            (name, blob),
+            &join(interpreter),
+            &join(arguments),
+            cwd,
+        )
+    }
+
+    /// Like `execute_script`, but `interpreter` and `arguments` are code for `shell`, which runs
+    /// them as one line with the script's path between them.
+    #[doc(hidden)]
+    pub fn execute_script_in_shell(
+        &mut self,
+        shell: &str,
+        (name, blob): (&str, &str),
+        interpreter: &str,
+        arguments: &str,
+        cwd: Option<PathBuf>,
+    ) -> Result<Option<Output>, ModuleError> {
+        let command_line = format!("{name} {arguments}").trim_end().to_owned();
         if !self.is_live() {
-            let program = interpreter.first().map_or("sh", String::as_str);
-            self.require_startable(&Command { cwd: cwd.clone(), ..Command::new([program]) })?;
+            // Only the shell can resolve an expansion or an assignment.
+            let first_word = interpreter.split_whitespace().next();
+            let program = first_word.filter(|word| !needs_quotes(word) && !word.contains('='));
+            let command = Command::new([program.unwrap_or(shell)]);
+            self.require_startable(&Command { cwd: cwd.clone(), ..command })?;
         }
         self.record_change(Change::new(Action::Run, "command", format!("script {command_line}")));
         let output = if self.is_live() || self.observes_command() {
@@ -123,12 +146,8 @@ impl Host {
             let file =
                 directory.path().join(Path::new(name).file_name().unwrap_or("script".as_ref()));
             write_private_executable(&file, &content)?;
-            let argv = interpreter
-                .iter()
-                .cloned()
-                .chain([file.to_string_lossy().into_owned()])
-                .chain(arguments.iter().cloned());
-            let command = Command { cwd, ..Command::new(argv) };
+            let line = format!("{interpreter} {} {arguments}", quoted(&file.to_string_lossy()));
+            let command = Command { cwd, ..Command::new([shell, "-c", &line]) };
             if self.is_live() {
                 return self.run_mutating(&command);
             }

@@ -28,7 +28,8 @@ pub mod ping {
 }
 
 pub mod script {
-    pub use ::system::commands::script::{Args, MODULE, MODULE_TRAITS, NO_SCRIPT};
+    pub use ::system::commands::script::released::Args;
+    pub use ::system::commands::script::{MODULE, MODULE_TRAITS, NO_SCRIPT};
 }
 
 pub mod shell {

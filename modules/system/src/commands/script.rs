@@ -7,26 +7,31 @@ use host::processes::shell_words;
 use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
 use protocol::value::Value;
 
-arguments! {
-    pub struct Args {
-        /// The script and its arguments, in free form after the module name.
-        _raw_params: Option<String>,
-        /// The script and its arguments.
-        cmd: Option<String>,
-        /// The digest of the script's content. Set by `engine`.
-        _blob: Option<String>,
-        /// The script's file name. Set by `engine`.
-        _source_name: Option<String>,
-        /// The working directory for the script.
-        chdir: Option<String>,
-        /// A path or glob pattern. If it matches anything, the script is skipped.
-        creates: Option<String>,
-        /// A path or glob pattern. If it matches nothing, the script is skipped.
-        removes: Option<String>,
-        /// The interpreter that runs the script.
-        executable: Option<String>,
-        /// If true, decrypt a Vault-encrypted script before sending it to the host.
-        decrypt: bool = true,
+contract::with_released_arguments! {
+    arguments! {
+        struct Args {
+            /// The script and its arguments, in free form after the module name.
+            _raw_params: Option<String>,
+            /// The script and its arguments.
+            cmd: Option<String>,
+            /// The digest of the script's content. Set by `engine`.
+            _blob: Option<String>,
+            /// The script's file name. Set by `engine`.
+            _source_name: Option<String>,
+            /// The shell that runs the command line. Set by `engine`.
+            #[added_after = "0.2.0"]
+            _shell: Option<String>,
+            /// The working directory for the script.
+            chdir: Option<String>,
+            /// A path or glob pattern. If it matches anything, the script is skipped.
+            creates: Option<String>,
+            /// A path or glob pattern. If it matches nothing, the script is skipped.
+            removes: Option<String>,
+            /// The interpreter that runs the script.
+            executable: Option<String>,
+            /// If true, decrypt a Vault-encrypted script before sending it to the host.
+            decrypt: bool = true,
+        }
     }
 }
 
@@ -43,8 +48,9 @@ module! {
         takes_command_line,
         writes_unnamed_files,
     ],
-    doc: "Runs a script from the playbook's directory on the host, with arguments. The host only \
-          needs the interpreter named in the script's shebang line.",
+    doc: "Runs a script from the playbook's directory on the host, with arguments. The host's \
+          shell runs the line, so it expands variables and globs, and honours pipes and \
+          redirections. Pass untrusted values through the `quote` filter.",
     examples: [
         r#"{"_raw_params": "setup.sh --fast", "creates": "/opt/done"}"#,
         r#"{"cmd": "setup.sh", "decrypt": false}"#,
@@ -83,9 +89,24 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let blob = args._blob.as_deref().ok_or_else(|| {
         ModuleError::failed(format!("the script {name} was not sent to the host"))
     })?;
-    let interpreter =
-        shell_words::split(args.executable.as_deref().unwrap_or_default()).unwrap_or_default();
+    let shell = args._shell.as_deref().unwrap_or("/bin/sh");
+    let interpreter = args.executable.as_deref().unwrap_or_default().trim();
     run_and_report(host, Value::str(line), false, NON_ZERO_EXIT, |host| {
-        host.execute_script(&name, blob, &interpreter, argv.get(1..).unwrap_or_default(), chdir)
+        host.execute_script_in_shell(
+            shell,
+            (&name, blob),
+            interpreter,
+            after_first_word(line),
+            chdir,
+        )
     })
+}
+
+/// Returns the text after the script's path, which may be quoted, exactly as it is written.
+fn after_first_word(line: &str) -> &str {
+    let line = line.trim_start();
+    // Whitespace inside quotes or after a backslash leaves an incomplete word before it.
+    let mut gaps = line.match_indices(char::is_whitespace).map(|(at, _)| at);
+    gaps.find(|at| shell_words::split(&line[..*at]).is_ok())
+        .map_or("", |at| line[at..].trim_start_matches([' ', '\t']))
 }

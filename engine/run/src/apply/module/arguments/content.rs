@@ -654,6 +654,8 @@ fn prepare_script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> R
         "_source_name".into(),
         path.file_name().unwrap_or_default().to_string_lossy().into_owned().into(),
     );
+    let shell = super::defaults::configured_shell(ctx, scope)?;
+    args.extend(shell.map(|shell| ("_shell".into(), shell)));
     args.insert(
         "_raw_params".into(),
         if is_secret { Value::from(line).into_secret() } else { line.into() },

@@ -17,6 +17,13 @@ use std::path::Path;
 /// The shell for tasks, unless a variable or the configuration overrides it.
 const DEFAULT_SHELL: &str = "/bin/sh";
 
+/// Returns the shell that a variable or the configuration selects, unless it is the default.
+pub(super) fn configured_shell(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<Value>> {
+    let is_custom = |shell: &Value| shell.as_str() != Some(DEFAULT_SHELL);
+    let shell = variable_value(ctx, scope, "ansible_shell_executable")?.filter(is_custom);
+    Ok(shell.or_else(|| ctx.run.options.shell.as_deref().map(Value::str)).filter(is_custom))
+}
+
 /// Completes a module's arguments. For `shell`, adds the shell selected by a variable or the
 /// configuration. For `package` and `service`, adds the defaults of the backend module, which a
 /// variable may also select.
@@ -27,14 +34,7 @@ pub(crate) fn complete_arguments(
     mut args: Map,
 ) -> Result<Map> {
     if module == "shell" && !args.contains_key("executable") {
-        let shell = variable_value(ctx, scope, "ansible_shell_executable")?
-            .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL));
-        let shell = shell.or_else(|| ctx.run.options.shell.as_deref().map(Value::str));
-        args.extend(
-            shell
-                .filter(|shell| shell.as_str() != Some(DEFAULT_SHELL))
-                .map(|shell| ("executable".into(), shell)),
-        );
+        args.extend(configured_shell(ctx, scope)?.map(|shell| ("executable".into(), shell)));
     }
     let (variable, fact) = match module {
         "package" => (Some("ansible_package_use"), "ansible_pkg_mgr"),
