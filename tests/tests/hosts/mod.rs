@@ -15,6 +15,7 @@ mod firewall;
 mod guard;
 mod hardened;
 mod harness;
+mod init_scripts;
 mod installation;
 mod ledger;
 mod mounts;

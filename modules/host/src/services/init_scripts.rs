@@ -247,15 +247,16 @@ fn has_matching_process(pattern: &str) -> bool {
     })
 }
 
-/// The runlevels in which sysvinit services run.
-const RUNLEVELS: [&str; 4] = ["2", "3", "4", "5"];
+/// The runlevels in which sysvinit services run. Debian starts those of `S` early in every boot.
+const RUNLEVELS: [&str; 5] = ["S", "2", "3", "4", "5"];
 
 /// Returns true if a runlevel has a start link (`S01name`) for the service.
 fn starts_in_runlevel(level: &str, name: &str) -> bool {
     let Ok(entries) = std::fs::read_dir(format!("/etc/rc{level}.d")) else { return false };
     let starts = |file: &str| {
-        file.strip_prefix('S')
-            .is_some_and(|f| f.trim_start_matches(|c: char| c.is_ascii_digit()) == name)
+        // The position has two digits, and the name may begin with another.
+        let position = file.strip_prefix('S').and_then(|file| file.strip_suffix(name));
+        position.is_some_and(|digits| digits.len() == 2 && digits.parse::<u8>().is_ok())
     };
     entries.flatten().any(|e| starts(&e.file_name().to_string_lossy()))
 }

@@ -89,11 +89,11 @@ fn converge(arguments: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
         .filter(|v| !matches!(v, Value::Null))
         .map_or_else(|| "auto".to_string(), Value::to_string);
     let init = match requested_init.rsplit('.').next().unwrap_or_default() {
-        "auto" if host.runs_systemd() => None,
+        // `use: service` also detects the init system.
+        "auto" | "service" if host.runs_systemd() => None,
         "systemd" | "systemd_service" => None,
         "openrc" => Some(InitSystem::Openrc),
         "sysvinit" => Some(InitSystem::Sysvinit),
-        // `use: service` also detects the init system.
         "auto" | "service" => Some(InitSystem::detect()),
         _ => {
             return Err(ModuleError::failed(format!(
@@ -134,7 +134,11 @@ fn converge_with_scripts(
         name: args.name.clone(),
         run: args.state.map(State::to_run_state),
         enabled: args.enabled,
-        runlevels: vec![args.runlevel.clone()],
+        // sysvinit takes the runlevels from the script.
+        runlevels: (init == InitSystem::Openrc)
+            .then(|| args.runlevel.clone())
+            .into_iter()
+            .collect(),
         pattern: args.pattern.clone(),
         arguments: args.arguments.split_whitespace().map(str::to_string).collect(),
         pause: args.sleep,
