@@ -20,13 +20,21 @@ pub struct Key {
 }
 
 impl Key {
-    /// Returns true if `id`, with or without `0x`, matches at least the last eight hex digits of
-    /// the key's or a subkey's fingerprint.
+    /// Returns true if `id`, with or without `0x`, identifies the key or one of its subkeys.
     pub fn matches_id(&self, id: &str) -> bool {
         let id = normalise_key_id(id);
-        id.len() >= 8
-            && (self.fingerprint.ends_with(&id) || self.subkeys.iter().any(|s| s.ends_with(&id)))
+        std::iter::once(&self.fingerprint).chain(&self.subkeys).any(|key| abbreviates(&id, key))
     }
+}
+
+/// Returns true if the normalised `id` is `longer`, or a key ID of at least eight digits for it.
+pub fn abbreviates(id: &str, longer: &str) -> bool {
+    // The ID of a version 4 key is the end of its fingerprint. Later versions have 64 digits, and
+    // use the first 16 (RFC 9580, 5.5.4).
+    let leading_id = longer.get(..16).filter(|_| longer.len() == 64);
+    id.len() >= 8
+        && (longer.ends_with(id)
+            || leading_id.is_some_and(|leading| leading.starts_with(id) || leading.ends_with(id)))
 }
 
 /// Normalises a key ID: converts it to uppercase and removes whitespace and the `0x` prefix.

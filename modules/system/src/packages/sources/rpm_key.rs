@@ -1,13 +1,14 @@
 //! The `rpm_key` module: manages signing keys in the rpm database.
 
 use contract::{arguments, module};
-use formats::openpgp::{normalise_key_id, parse_keyring};
+use formats::openpgp::{abbreviates, normalise_key_id, parse_keyring};
 use host::processes::environment::PrivateDirectory;
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -70,36 +71,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         );
         return Err(ModuleError::failed(message));
     }
-    let short_id = id.get(id.len().saturating_sub(8)..).unwrap_or_default().to_lowercase();
     let present_value = Value::str("present");
     let wanted = if args.state == State::Present { present_value.clone() } else { Value::Null };
     let observe = |host: &mut Host| {
-        let output = host.query(&Command {
-            environment: vec![("LC_ALL".into(), "C".into())],
-            ..Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"])
-        })?;
-        let output = host
-            .require_answer_or_none(output, "rpm cannot list its keys", |output| {
-                output.code == 1 && !output.stderr_text().contains("error:")
-            })?
-            .stdout_text();
-        Ok(if output.lines().any(|l| l.trim().ends_with(&short_id)) {
-            present_value.clone()
-        } else {
-            Value::Null
-        })
+        let is_imported = !removal_commands(&id, host)?.is_empty();
+        Ok(if is_imported { present_value.clone() } else { Value::Null })
     };
     let setting = Setting { kind: "rpm key", name: &id, field: "state" };
     if args.state == State::Absent {
-        let build_commands = |_: &Value| {
-            vec![Command::new([
-                "rpm".to_string(),
-                "--erase".into(),
-                "--allmatches".into(),
-                format!("gpg-pubkey-{short_id}"),
-            ])]
-        };
-        host.converge_setting(setting, &wanted, observe, build_commands)?;
+        host.converge_setting_with(setting, &wanted, observe, |host, _| {
+            let commands = removal_commands(&id, host)?;
+            host.run_unrecorded(&commands).map(|()| Vec::new())
+        })?;
         return Ok(Outcome::new());
     }
     let Some(content) = content else {
@@ -119,4 +102,83 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         |_: &Value| vec![Command::new(["rpm", "--import", &file.to_string_lossy()])];
     host.converge_setting(setting, &wanted, observe, build_commands)?;
     Ok(Outcome::new())
+}
+
+/// Returns a command that removes each imported key with this ID or fingerprint. It uses the name
+/// that rpm lists: the fingerprint since rpm 6, and the short key ID before.
+fn removal_commands(id: &str, host: &mut Host) -> Result<Vec<Command>, ModuleError> {
+    let is_match = |listed: &String| {
+        let listed = normalise_key_id(listed);
+        abbreviates(id, &listed) || abbreviates(&listed, id)
+    };
+    let fingerprints = listed_fingerprints(host)?;
+    if !fingerprints.is_empty() {
+        let delete = |key: String| Command::new(["rpmkeys", "--delete", &key]);
+        return Ok(fingerprints.into_iter().filter(is_match).map(delete).collect());
+    }
+    let output = host.query(&Command {
+        environment: vec![("LC_ALL".into(), "C".into())],
+        ..Command::new(["rpm", "-q", "gpg-pubkey", "--qf", "%{VERSION}\n"])
+    })?;
+    let output = host.require_answer_or_none(output, "rpm cannot list its keys", |output| {
+        output.code == 1 && !output.stderr_text().contains("error:")
+    })?;
+    let versions: BTreeSet<String> = output.stdout_text().lines().map(String::from).collect();
+    let erase = |key: String| {
+        Command::new(["rpm", "--erase", "--allmatches", &format!("gpg-pubkey-{key}")])
+    };
+    Ok(versions.into_iter().filter(is_match).map(erase).collect())
+}
+
+/// Returns the fingerprints that `rpmkeys` lists, which includes keys that rpm 6 stores outside its
+/// database. Older versions reject the option or list no fingerprints.
+fn listed_fingerprints(host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    if !host.has_program("rpmkeys") {
+        return Ok(Vec::new());
+    }
+    let text = host.query(&Command::new(["rpmkeys", "--list"]))?.stdout_text();
+    let is_fingerprint =
+        |word: &&str| word.len() >= 40 && word.chars().all(|c| c.is_ascii_hexdigit());
+    let first_words = text.lines().filter_map(|line| line.split(' ').next());
+    Ok(first_words.filter(is_fingerprint).map(String::from).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MODULE;
+    use contract::test_support::ModuleHarness;
+    use serde_json::json;
+
+    const V4: &str = "1643c77d34dbc1e0102ba907e7e4a3eaee1ab32c";
+    const V6: &str = "1451ac62c2f6b035c6be32e52e44184f4d1560dde2202c5f16538687ab7032a5";
+
+    /// A mock of `rpm` and `rpmkeys`, which remove a key only by the name that they list.
+    const RPM: &str = r#"#!/bin/sh
+keys=$(dirname "$0")/keys
+for name; do :; done
+case $1 in
+  -q) cat "$keys" ;;
+  --list) grep -q '.\{40\}' "$keys" && sed 's/$/ Vendor public key/' "$keys" ;;
+  --erase | --delete) grep -qx "${name#gpg-pubkey-}" "$keys" && sed -i "/${name#gpg-pubkey-}/d" "$keys" ;;
+esac
+"#;
+
+    #[test]
+    fn keys_are_removed_by_any_of_their_ids() {
+        for (listed, other, ids) in [
+            (V4, V6, &[V4, &V4[24..], &V4[32..]][..]),
+            (V6, V4, &[V6, &V6[..16], &V6[8..16]]),
+            (&V4[32..], &V6[8..16], &[V4, &V4[24..], &V4[32..]]),
+            (&V6[8..16], &V4[32..], &[V6, &V6[..16]]),
+        ] {
+            for id in ids {
+                let mut harness = ModuleHarness::new();
+                harness.install_program("rpm", RPM);
+                harness.install_program("rpmkeys", RPM);
+                harness.write("keys", format!("{listed}\n{other}\n"));
+                harness.assert_converges(&MODULE, json!({"key": id, "state": "absent"}));
+                assert_eq!(harness.read("keys"), Some(format!("{other}\n")), "{id} for {listed}");
+            }
+        }
+    }
 }
