@@ -4,6 +4,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod architectures;
+mod constraints;
+mod environment;
 mod lists;
 mod observe;
 mod plans;

@@ -1,16 +1,19 @@
 //! Manages packages with zypper, apk and pacman. For dnf and yum, it only updates the package
 //! lists.
 
+mod requests;
+mod simulation;
+
 use super::{
     PackageManager, PackageState, PackageStep, Packages, no_such_package, not_converged_error,
 };
 use crate::packages::failure;
 use crate::system::settings::Setting;
 use crate::{Command, Host, Output};
-use formats::xml::tree::{ParseOptions, Tree};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
-use std::collections::{BTreeMap, HashMap};
+use requests::Request;
+use std::collections::HashMap;
 
 /// How to invoke a package manager other than apt.
 #[derive(Debug, Clone)]
@@ -37,62 +40,41 @@ impl Packages<'_> {
     ) -> Result<Option<Output>, ModuleError> {
         let manager = program.manager;
         self.remove_stale_pacman_lock(manager)?;
-        let installed = self.installed_versions(program, names)?;
-        let newer = if wanted == PackageState::Latest {
-            self.upgradable_packages(program)?
-        } else {
-            HashMap::new()
-        };
-        let mut steps = Vec::new();
+        let is_removal = wanted == PackageState::Absent;
+        let mut requests = Vec::new();
         for name in names {
-            let bare_name = without_version(manager, name);
-            self.host.declare_resource(
-                super::PACKAGE_KIND,
-                bare_name,
-                wanted == PackageState::Absent,
-            );
-            let current_version =
-                self.planned_version(bare_name).unwrap_or_else(|| installed.get(name).cloned());
-            let step = |after: Option<String>, unknown| PackageStep {
-                name: bare_name.to_string(),
-                before: current_version.clone(),
-                after,
-                unknown,
-                ..PackageStep::default()
-            };
-            match (wanted, &current_version) {
-                (PackageState::Absent, Some(_)) => steps.push((name.clone(), step(None, false))),
-                (PackageState::Present | PackageState::Latest, None) => {
-                    steps.push((name.clone(), step(None, true)))
-                }
-                (PackageState::Latest, Some(_)) if newer.contains_key(bare_name) => {
-                    let version = newer.get(bare_name).cloned().flatten();
-                    let unknown = version.is_none();
-                    steps.push((name.clone(), step(version, unknown)));
-                }
-                _ => {}
-            }
+            let request = self.read_request(program, name)?;
+            self.host.declare_resource(super::PACKAGE_KIND, &request.package, is_removal);
+            requests.push(request);
         }
+        let (pending, steps): (Vec<&Request>, Vec<PackageStep>) =
+            self.steps_for_requests(program, &requests, wanted)?.into_iter().unzip();
         if steps.is_empty() {
             return Ok(None);
         }
-        let (pending, steps): (Vec<String>, Vec<PackageStep>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
-        self.record_package_changes(&steps);
-        let Some(output) = self.host.run_mutating(
-            &program.command(program.subcommand_args(wanted, &pending)).uninterruptible(),
-        )?
-        else {
+        let specs: Vec<String> = pending.iter().map(|request| request.spec.clone()).collect();
+        self.record_package_changes_with_pins(&steps, &specs);
+        let argument = |request: &&Request| {
+            if is_removal { request.removal_argument(manager) } else { &request.written }.to_owned()
+        };
+        let arguments: Vec<String> = pending.iter().map(argument).collect();
+        let command = program.command(program.subcommand_args(wanted, &arguments));
+        let Some(output) = self.host.run_mutating(&command.uninterruptible())? else {
+            for request in pending.iter().filter(|_| !is_removal) {
+                self.plan_constraint(manager, request);
+            }
             return Ok(None);
         };
         if !program.succeeded(&output) {
-            return Err(program.manager_error(&output, &pending).into());
+            return Err(program.manager_error(&output, &arguments).into());
         }
-        let installed_after = self.installed_versions(program, &pending)?;
-        let unconverged: Vec<String> = pending
-            .into_iter()
-            .filter(|n| installed_after.contains_key(n) == (wanted == PackageState::Absent))
-            .collect();
+        let mut unconverged = Vec::new();
+        for spec in specs {
+            if self.installed_version(program, &spec)?.is_some() == is_removal {
+                unconverged.push(spec);
+            }
+        }
         if unconverged.is_empty() {
             Ok(Some(output))
         } else {
@@ -100,24 +82,87 @@ impl Packages<'_> {
         }
     }
 
+    /// Returns the requests that need a change, each with that change.
+    fn steps_for_requests<'r>(
+        &mut self,
+        program: &PackageManagerCli,
+        requests: &'r [Request],
+        wanted: PackageState,
+    ) -> Result<Vec<(&'r Request, PackageStep)>, ModuleError> {
+        let step = |request: &'r Request, after: Option<String>| {
+            let step = PackageStep {
+                name: request.package.clone(),
+                before: request.installed.clone(),
+                unknown: after.is_none() && wanted != PackageState::Absent,
+                after,
+                ..PackageStep::default()
+            };
+            (request, step)
+        };
+        if wanted == PackageState::Absent {
+            let installed = requests.iter().filter(|request| request.is_satisfied);
+            return Ok(installed.map(|request| step(request, None)).collect());
+        }
+        let newer = if wanted == PackageState::Latest {
+            self.upgradable_packages(program)?
+        } else {
+            HashMap::new()
+        };
+        let needs_resolving = |request: &Request| {
+            !request.is_plain_name() && (!request.is_satisfied || request.may_replace(wanted))
+        };
+        let mut resolved = Vec::new();
+        if requests.iter().any(needs_resolving) {
+            // The names are resolved together, because one version may depend on another.
+            let names: Vec<_> = requests.iter().map(|request| request.written.clone()).collect();
+            match self.simulate_with_manager(program, program.subcommand_args(wanted, &names))? {
+                Ok(steps) => resolved = steps,
+                Err(failure) if requests.iter().all(|request| request.is_satisfied) => {
+                    return Err(self.host.defer_failure(failure));
+                }
+                // An earlier task may add the repository. If not, the installation reports the error.
+                Err(_) => {}
+            }
+        }
+        let mut steps = Vec::new();
+        for request in requests {
+            let resolved_version = resolved
+                .iter()
+                .find(|step| step.name == request.package && needs_resolving(request))
+                .and_then(|step| step.after.clone());
+            // The simulation does not see what earlier tasks of a plan install.
+            let is_replaced =
+                resolved_version.is_some() && self.planned_version(&request.package).is_none();
+            if !request.is_satisfied || is_replaced {
+                steps.push(step(request, resolved_version));
+            } else if let Some(version) = newer.get(&request.written) {
+                steps.push(step(request, version.clone()));
+            }
+        }
+        Ok(steps)
+    }
+
     /// Upgrades all installed packages with a manager other than apt.
     pub fn upgrade_with_manager(
         &mut self,
         program: &PackageManagerCli,
     ) -> Result<Option<Output>, ModuleError> {
+        if program.manager == PackageManager::Apk {
+            // apk's list of newer versions ignores the constraints in its world file.
+            let mut steps = self.simulate_transaction(program, "upgrade")?;
+            steps.retain(|step| {
+                !self.planned_constraint(&step.name).is_some_and(|pin| pin.starts_with('='))
+            });
+            return self.run_transaction(program, "upgrade", &steps);
+        }
         let mut steps: Vec<PackageStep> = Vec::new();
         for (name, after) in self.upgradable_packages(program)? {
-            let before =
-                self.installed_versions(program, std::slice::from_ref(&name))?.remove(&name);
+            let before = self.installed_version(program, &name)?;
             let unknown = after.is_none();
             steps.push(PackageStep { name, before, after, unknown, ..PackageStep::default() });
         }
         steps.sort_by(|a, b| a.name.cmp(&b.name));
-        let verb = match program.manager {
-            PackageManager::Apk => "upgrade",
-            PackageManager::Pacman => "-Su",
-            _ => "update",
-        };
+        let verb = if program.manager == PackageManager::Pacman { "-Su" } else { "update" };
         self.run_transaction(program, verb, &steps)
     }
 
@@ -127,16 +172,19 @@ impl Packages<'_> {
         &mut self,
         program: &PackageManagerCli,
     ) -> Result<Option<Output>, ModuleError> {
-        let verb = "dist-upgrade";
-        let args = ["--xmlout", verb, "--dry-run"]
-            .map(String::from)
-            .into_iter()
-            .chain(program.of_command.iter().cloned());
-        let output = self.host.query(&program.command(args.collect()))?;
-        if !output.success() {
-            return Err(self.host.defer_failure(program.manager_error(&output, &[])));
-        }
-        self.run_transaction(program, verb, &parse_zypper_summary(&output.stdout_text()))
+        let steps = self.simulate_transaction(program, "dist-upgrade")?;
+        self.run_transaction(program, "dist-upgrade", &steps)
+    }
+
+    /// Returns the steps of the manager's command `verb`.
+    fn simulate_transaction(
+        &mut self,
+        program: &PackageManagerCli,
+        verb: &str,
+    ) -> Result<Vec<PackageStep>, ModuleError> {
+        let args = std::iter::once(verb.to_string()).chain(program.of_command.iter().cloned());
+        self.simulate_with_manager(program, args.collect())?
+            .map_err(|failure| self.host.defer_failure(failure))
     }
 
     /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan
@@ -185,13 +233,16 @@ impl Packages<'_> {
         program: &PackageManagerCli,
         names: &[String],
     ) -> Result<Vec<String>, ModuleError> {
-        let installed = self.installed_versions(program, names)?;
-        let is_missing = |name: &&String| {
-            !self
-                .planned_version(without_version(program.manager, name))
-                .map_or(installed.contains_key(*name), |version| version.is_some())
-        };
-        Ok(names.iter().filter(is_missing).cloned().collect())
+        let mut missing = Vec::new();
+        for name in names {
+            let package = without_version(program.manager, name);
+            let version = match self.planned_version(package) {
+                Some(planned) => planned,
+                None => self.installed_version(program, package)?,
+            };
+            missing.extend(version.is_none().then(|| name.clone()));
+        }
+        Ok(missing)
     }
 
     /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager
@@ -206,10 +257,10 @@ impl Packages<'_> {
         args: &[&str],
     ) -> Result<(), ModuleError> {
         for name in names {
-            // A package that a plan would install is requested by name, so it is explicit.
-            let is_only_planned = !self.host.is_live()
-                && self.installed_versions(program, std::slice::from_ref(name))?.is_empty();
             let name = without_version(program.manager, name);
+            // A package that a plan would install is requested by name, so it is explicit.
+            let is_only_planned =
+                !self.host.is_live() && self.installed_version(program, name)?.is_none();
             let observe = |host: &mut Host| {
                 let is_explicit = is_only_planned
                     || explicit_packages(host)?
@@ -229,61 +280,73 @@ impl Packages<'_> {
         Ok(())
     }
 
-    /// Returns the version of each given package that is installed.
-    pub(super) fn installed_versions(
+    /// Returns the installed version of a package, if it meets any constraint in `spec`.
+    fn installed_version(
         &mut self,
         program: &PackageManagerCli,
-        names: &[String],
-    ) -> Result<HashMap<String, String>, ModuleError> {
-        let mut found = HashMap::new();
-        for name in names {
-            let argv: Vec<&str> = match program.manager {
-                PackageManager::Apk => {
-                    vec!["apk", "info", "-e", "-v", "--", without_version(program.manager, name)]
-                }
-                PackageManager::Pacman => vec![
-                    program.executable.as_deref().unwrap_or("pacman"),
-                    "-Q",
-                    "--",
-                    without_version(program.manager, name),
-                ],
-                // A package that provides the name or file also matches.
-                _ => vec![
+        spec: &str,
+    ) -> Result<Option<String>, ModuleError> {
+        let package = without_version(program.manager, spec);
+        let argv: Vec<&str> = match program.manager {
+            PackageManager::Apk => vec!["apk", "info", "-e", "-v", "--", spec],
+            PackageManager::Pacman => {
+                vec![program.executable.as_deref().unwrap_or("pacman"), "-Q", "--", spec]
+            }
+            // A package that provides the name or file also matches.
+            _ => {
+                vec![
                     "rpm",
                     "-q",
                     "--whatprovides",
                     "--qf",
                     "%{VERSION}-%{RELEASE}\\n",
                     "--",
-                    name,
-                ],
-            };
-            let output = self.host.query(&Command {
-                environment: vec![("LC_ALL".into(), "C".into())],
-                ..Command::new(argv)
-            })?;
-            // The exit code is the same for a missing package and an unreadable database.
-            let output = self.host.require_answer_or_none(
-                output,
-                "cannot read the package database",
-                |output| {
-                    ![
-                        "cannot open Packages",
-                        "failed to initialize alpm",
-                        "Failed to open apk database",
-                    ]
-                    .iter()
-                    .any(|error| output.stderr_text().contains(error))
-                },
-            )?;
-            if output.success()
-                && let Some(version) =
-                    parse_installed_version(program.manager, name, &output.stdout_text())
-            {
-                found.insert(name.clone(), version);
+                    package,
+                ]
             }
+        };
+        let output = self.host.query(&Command {
+            environment: vec![("LC_ALL".into(), "C".into())],
+            ..Command::new(argv)
+        })?;
+        // The exit code is the same for a missing package and an unreadable database.
+        let output = self.host.require_answer_or_none(
+            output,
+            "cannot read the package database",
+            |output| {
+                ![
+                    "cannot open Packages",
+                    "failed to initialize alpm",
+                    "Failed to open apk database",
+                ]
+                .iter()
+                .any(|error| output.stderr_text().contains(error))
+            },
+        )?;
+        // rpm's queries take no constraints.
+        let needs_zypper = program.manager == PackageManager::Zypper && package != spec;
+        if !output.success() || needs_zypper && !self.zypper_has_installed(program, spec)? {
+            return Ok(None);
         }
-        Ok(found)
+        Ok(parse_installed_version(program.manager, spec, &output.stdout_text()))
+    }
+
+    /// Returns true if an installed package provides `spec`, which has a constraint.
+    fn zypper_has_installed(
+        &mut self,
+        program: &PackageManagerCli,
+        spec: &str,
+    ) -> Result<bool, ModuleError> {
+        const NOT_FOUND: i32 = 104;
+        let search = ["search", "--installed-only", "--match-exact", "--provides", spec];
+        let args = std::iter::once("--disable-repositories").chain(search).map(String::from);
+        let output = self.host.query(&program.command(args.collect()))?;
+        let output = self.host.require_answer_or_none(
+            output,
+            "cannot read the package database",
+            |output| output.code == NOT_FOUND,
+        )?;
+        Ok(output.success())
     }
 
     /// Returns the upgradable packages, with the new version if the manager reports it.
@@ -405,7 +468,7 @@ pub(super) fn without_version(manager: PackageManager, name: &str) -> &str {
     match manager {
         PackageManager::Apk => name.split(['=', '<', '>', '~', '@']).next().unwrap_or(name),
         PackageManager::Pacman | PackageManager::Zypper => {
-            name.split(['=', '<', '>', '~']).next().unwrap_or(name)
+            name.split(['=', '<', '>', '~']).next().unwrap_or(name).trim_end()
         }
         _ => name,
     }
@@ -424,39 +487,6 @@ fn parse_installed_version(manager: PackageManager, name: &str, text: &str) -> O
     Some(version.to_string())
 }
 
-/// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as
-/// they are only names for packages.
-fn parse_zypper_summary(xml: &str) -> Vec<PackageStep> {
-    let Ok(tree) = Tree::parse(xml, ParseOptions::default()) else { return Vec::new() };
-    let mut steps = BTreeMap::new();
-    for (id, node) in tree.nodes.iter().enumerate() {
-        let attribute = |wanted: &str| {
-            tree.attributes(id)
-                .iter()
-                .find(|(name, _)| name.local == wanted)
-                .map(|(_, value)| value.clone())
-        };
-        let parent_name =
-            node.parent.and_then(|parent| tree.name(parent)).map_or("", |name| name.local.as_str());
-        let is_package =
-            attribute("type").or_else(|| attribute("kind")).as_deref() == Some("package");
-        let (Some(name), true, true) =
-            (attribute("name"), is_package, parent_name.starts_with("to-"))
-        else {
-            continue;
-        };
-        let (before, after) = match parent_name {
-            "to-remove" => (attribute("edition"), None),
-            _ => (attribute("edition-old"), attribute("edition")),
-        };
-        steps.insert(
-            name.clone(),
-            PackageStep { name, before, after, unknown: false, ..PackageStep::default() },
-        );
-    }
-    steps.into_values().collect()
-}
-
 fn parse_upgradable(manager: PackageManager, text: &str) -> HashMap<String, Option<String>> {
     let pair = |line: &str| -> Option<(String, Option<String>)> {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -471,8 +501,8 @@ fn parse_upgradable(manager: PackageManager, text: &str) -> HashMap<String, Opti
                     ))
                 })?
             }
-            // `curl 8.1-1 -> 8.2-1`
-            PackageManager::Pacman => (words.get(2) == Some(&"->"))
+            // `curl 8.1-1 -> 8.2-1`, followed by `[ignored]` if pacman.conf holds the package.
+            PackageManager::Pacman => (words.get(2) == Some(&"->") && words.len() == 4)
                 .then(|| Some((words[0].to_string(), words.get(3).map(|v| v.to_string()))))?,
             // `v | repo | curl | 8.0 | 8.1 | x86_64`
             _ => {
@@ -497,7 +527,7 @@ mod tests {
                 "S | Repository | Name | Current | Available | Arch\n--+--\nv | main | curl | 8.0 | 8.2-1 | x86_64\n",
             ),
             (PackageManager::Apk, "Installed: Available:\ncurl-8.1-r0 < 8.2-1\n"),
-            (PackageManager::Pacman, "curl 8.1-1 -> 8.2-1\n"),
+            (PackageManager::Pacman, "curl 8.1-1 -> 8.2-1\nlinux 6.1-1 -> 6.2-1 [ignored]\n"),
         ] {
             assert_eq!(
                 parse_upgradable(manager, text),
@@ -505,28 +535,6 @@ mod tests {
                 "{manager:?}"
             );
         }
-    }
-
-    #[test]
-    fn parses_zypper_dry_run() {
-        let output = r#"<?xml version='1.0'?>
-<stream>
-<install-summary download-size="9" space-usage-diff="1" packages-to-change="4">
-<to-upgrade><solvable type="package" name="curl" edition="8.2-1" arch="x86_64" edition-old="8.0-1" arch-old="x86_64" summary="Gets"/>
-<solvable type="patch" name="curl-9" edition="1" arch="noarch"/></to-upgrade>
-<to-install><solvable type="package" name="libnew" edition="1-1" arch="x86_64">
-More about it.</solvable></to-install>
-<to-remove><solvable type="package" name="libold" edition="0-9" arch="x86_64"/></to-remove>
-</install-summary>
-</stream>"#;
-        let steps = parse_zypper_summary(output).into_iter().map(|step| {
-            (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default())
-        });
-        let wanted = [("curl", "8.0-1", "8.2-1"), ("libnew", "", "1-1"), ("libold", "0-9", "")];
-        assert_eq!(
-            steps.collect::<Vec<_>>(),
-            wanted.map(|(a, b, c)| (a.to_string(), b.to_string(), c.to_string()))
-        );
     }
 
     #[test]

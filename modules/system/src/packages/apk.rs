@@ -11,7 +11,8 @@ use std::path::Path;
 arguments! {
     pub struct Args {
         @no_leading_dash ["name", "repository"];
-        /// The package names.
+        /// The packages: names, each with an optional constraint such as `=1.2-r0`, `>=1.2` or
+        /// `@edge`, or `.apk` files on the host.
         name: Option<Vec<String>>,
         /// The desired state of the packages.
         state: State = State::Present,
@@ -82,7 +83,13 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
                     &["add"],
                 )?;
             }
-            packages.converge_with_manager(&cli, names, args.state.to_desired())?
+            let output = packages.converge_with_manager(&cli, names, args.state.to_desired())?;
+            if args.state != State::Absent {
+                packages.converge_apk_constraints(&cli, names, |host| {
+                    explicit_packages(&args.world, host)
+                })?;
+            }
+            output
         }
         None if args.upgrade => {
             cli.of_command.extend(args.available.then(|| "--available".to_string()));
@@ -107,6 +114,7 @@ fn explicit_packages(extra_world_file: &str, host: &mut Host) -> Result<Vec<Stri
 #[cfg(test)]
 mod tests {
     use super::*;
+    use host::Command;
     use serde_json::json;
 
     /// Returns a mock package manager that offers a newer version once its index is updated.
@@ -186,9 +194,7 @@ here=$(dirname "$0")
 case "$*" in
   "info -e -v -- dep") echo dep-1.0-r0 ;;
   "info -e -v -- "*) grep -qx "$5" "$here/world" && echo "$5-1.0-r0" ;;
-  *"version -l <"*) printf 'Installed: Available:
-dep-1.0-r0 < 1.1-r0
-' ;;
+  *"upgrade --simulate"*) echo '(1/1) Upgrading dep (1.0-r0 -> 1.1-r0)' ;;
   *" add "*) echo "$@" >>"$here/said"; for name; do :; done; echo "$name" >>"$here/world" ;;
   *) echo "$@" >>"$here/said" ;;
 esac
@@ -221,5 +227,60 @@ esac
             harness.expect_failure(&MODULE, json!({"name": "x", "upgrade": true})),
             "parameters are mutually exclusive: name|upgrade"
         );
+    }
+
+    /// A mock apk whose repository has `tool` in the versions 1-r0 and 2-r0. Its answers are those
+    /// of apk-tools 2.14 and 3.0.
+    const VERSIONED_APK: &str = r#"#!/bin/sh
+here=$(dirname "$0"); installed=$(cat "$here/installed"); world=$(cat "$here/world")
+for spec; do :; done
+matches() { case $1 in tool | "tool=$2") ;; 'tool>=2') [ "$2" = 2-r0 ] ;; 'tool<2') [ "$2" = 1-r0 ] ;; *) false ;; esac; }
+case " $* " in
+  *' info '*) [ -n "$installed" ] && matches "$spec" "$installed" && echo "tool-$installed"; exit ;;
+  *' version '*) [ "$installed" != 1-r0 ] || echo 'tool-1-r0 < 2-r0'; exit ;;
+  *' del '*) [ "$spec" = tool ] && : >"$here/installed"; exit ;;
+  *' upgrade '*) spec=$world candidates='2-r0 1-r0' ;;
+  *' --upgrade '*) candidates='2-r0 1-r0' ;;
+  *'.apk ') spec=tool=3-r0 candidates=3-r0 ;;
+  *) candidates="$installed 2-r0 1-r0" ;;
+esac
+for new in $candidates none; do matches "$spec" $new && break; done
+[ $new != none ] || { echo 'ERROR: unable to select packages:' >&2; exit 1; }
+[ $new = "$installed" ] || echo "(1/1) Upgrading tool ($installed -> $new)"
+case "$*" in *--simulate*) ;; *) echo $new >"$here/installed"; echo "$spec" >"$here/world" ;; esac
+"#;
+
+    #[test]
+    fn constraints_and_files_select_the_version() {
+        let mut harness = contract::test_support::ModuleHarness::new();
+        harness.install_program("apk", VERSIONED_APK);
+        harness.write("installed", "1-r0\n");
+        harness.write("world", "tool\n");
+        let metadata = [(".PKGINFO", "pkgname = tool\npkgver = 3-r0\n", 0o644)];
+        harness.write("new", contract::test_support::tarball(&metadata));
+        let gzip = Command::new(["gzip", "-S.apk", &harness.path("new").to_string_lossy()]);
+        assert!(harness.host.query(&gzip).unwrap().success());
+        for (mut args, expected) in [
+            (json!({"name": "tool=1-r0"}), "constraint none -> =1-r0"),
+            (json!({"name": "tool"}), ""),
+            (json!({"upgrade": true}), ""),
+            (json!({"name": "tool=2-r0"}), "version 1-r0 -> 2-r0"),
+            (json!({"name": "tool<2", "state": "latest"}), "version 2-r0 -> 1-r0"),
+            (json!({"name": "tool>=2", "state": "absent"}), ""),
+            (json!({"name": "tool>=2"}), "version 1-r0 -> 2-r0"),
+            (json!({"name": "/scratch/new.apk"}), "version 2-r0 -> 3-r0"),
+            (json!({"name": "tool=3-r0", "state": "absent"}), "version 3-r0 -> None"),
+        ] {
+            args["world"] = json!("/scratch/world");
+            let (_, changes) = harness.assert_converges_ignoring_result(&MODULE, args.clone());
+            let fields = changes.iter().flat_map(|change| &change.fields);
+            let lines: Vec<String> = fields
+                .map(|field| format!("{} {} -> {}", field.name, field.before, field.after))
+                .collect();
+            assert_eq!(lines.join(", "), expected, "{args}");
+        }
+        harness.write("installed", "1-r0\n");
+        let args = json!({"name": "tool=9-r0", "world": "/scratch/world"});
+        assert!(harness.expect_failure(&MODULE, args).contains("unable to select packages"));
     }
 }

@@ -15,7 +15,7 @@ choices! { pub enum ReasonFor { All = "all", New = "new" } }
 arguments! {
     pub struct Args {
         @no_leading_dash ["name"];
-        /// The package names.
+        /// The package names, each with an optional constraint such as `>=1.2`.
         name ["package", "pkg"]: Option<Vec<String>>,
         /// The desired state of the packages.
         state: State = State::Present,

@@ -87,7 +87,7 @@ kinds! {
     Crontab("crontab", &["content"]).through(Mechanism::Crontab);
 
     // Packages
-    Package("package", &["version", "installed", "reason"])
+    Package("package", &["version", "installed", "reason", "constraint"])
         .through(Mechanism::Package)
         .runs_code()
         .prone_to_side_effects();
