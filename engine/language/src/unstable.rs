@@ -29,3 +29,16 @@ pub fn read_environment_variables() -> Vec<(String, String)> {
     let names = crate::environment::read_names().into_iter();
     names.filter_map(|name| std::env::var(&name).ok().map(|value| (name, value))).collect()
 }
+
+/// Returns a setting from its environment variable, or else from its section and key.
+pub fn setting(variable: &str, section: &str, key: &str) -> Option<String> {
+    use crate::configuration::{OptionOrigin, first_configured_value};
+    first_configured_value(&[OptionOrigin::Env(variable)])
+        .or_else(|| OptionOrigin::Ini(section, key).configured_value())
+}
+
+/// Like `setting`, for a comma-separated list.
+pub fn setting_list(variable: &str, section: &str, key: &str) -> Vec<String> {
+    let text = setting(variable, section, key).unwrap_or_default();
+    crate::configuration::split_list(text.trim_matches(['[', ']']))
+}

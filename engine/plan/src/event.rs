@@ -2,6 +2,9 @@
 
 use language::diagnostic::Diagnostic;
 use language::source::SourceLocation;
+use language::unstable::url_passwords;
+use language::vault::REDACTED;
+use language::yaml::Node;
 use playbook::Task;
 use protocol::change::Change;
 use protocol::value::Value;
@@ -145,11 +148,14 @@ impl TaskInfo {
         };
         let free_form_args = action.free_form.iter().map(|node| ("_raw_params", node));
         let named_args = action.args.iter().map(|(name, node)| (name.as_str(), node));
-        named_args
-            .chain(free_form_args)
-            .map(|(name, node)| format!("{name}={}", node.raw_value().redacted()))
-            .collect::<Vec<_>>()
-            .join(", ")
+        let describe = |(name, node): (&str, &Node)| {
+            if node.place().source.is_secret() || playbook::is_secret_argument(&action.module, name)
+            {
+                return format!("{name}={REDACTED}");
+            }
+            format!("{name}={}", url_passwords::redact(&node.raw_value().redacted().to_string()))
+        };
+        named_args.chain(free_form_args).map(describe).collect::<Vec<_>>().join(", ")
     }
 }
 

@@ -32,7 +32,7 @@ use task_action::{action, key_value};
 pub use crate::compat::*;
 pub use action::{parse_key_values, unknown_module_error};
 pub use actions::accepts_free_form;
-pub use actions::{is_builtin_module, short_name};
+pub use actions::{SECRET_NAME_PARTS, is_builtin_module, is_secret_argument, short_name};
 pub use files::DuplicateKeyPolicy;
 pub use keywords::FUNCTIONS;
 pub use keywords::is_invalid_boolean;

@@ -174,3 +174,32 @@ fn events_are_emitted_for_ansible_runner() {
     // Without the markers, the output is Ansible's usual output.
     assert!(markers.replace_all(&output, "").starts_with("\nPLAY [all] ***"), "{output:?}");
 }
+
+#[test]
+fn job_events_have_task_arguments_only_on_request() {
+    let directory = tempfile::tempdir().unwrap();
+    let site = "- hosts: all\n  gather_facts: false\n  tasks:\n    - uri:\n        \
+        {url: 'http://me:canary@127.0.0.1:1/', url_username: visible, url_password: canary, creates: /}\n";
+    std::fs::write(directory.path().join("site.yml"), site).unwrap();
+    let read_all = |name: &str| -> String {
+        let files = std::fs::read_dir(directory.path().join(name)).unwrap();
+        files.map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap()).collect()
+    };
+    for setting in ["false", "true"] {
+        let mut command = launcher::engine_as(&directory.path().join("ansible-playbook"));
+        command
+            .args(["-i", "here,", "-c", "local", "site.yml"])
+            .current_dir(directory.path())
+            .env("AWX_ISOLATED_DATA_DIR", setting)
+            .env("ANSIBLE_STDOUT_CALLBACK", "awx_display")
+            .env("ANSIBLE_CALLBACKS_ENABLED", "junit")
+            .env("JUNIT_OUTPUT_DIR", "junit")
+            .env("ANSIBLE_DISPLAY_ARGS_TO_STDOUT", setting);
+        launcher::run(&mut command, 0);
+        let events = read_all(&format!("{setting}/job_events"));
+        assert!(events.contains("task_args") && !events.contains("canary"), "{events}");
+        assert_eq!(events.contains("url_username=visible"), setting == "true", "{events}");
+    }
+    let junit = read_all("junit");
+    assert!(junit.contains("url_username=visible") && !junit.contains("canary"), "{junit}");
+}

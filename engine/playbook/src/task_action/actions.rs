@@ -31,6 +31,16 @@ const COMMAND_OPTIONS: &[&str] = &[
     "strip_empty_ends",
 ];
 
+/// An argument whose name contains one of these is secret, regardless of where its value comes
+/// from.
+pub const SECRET_NAME_PARTS: [&str; 5] = ["password", "passphrase", "secret", "token", "api_key"];
+
+/// Returns true if the name of a module's argument, or the module's declaration, marks it as secret.
+pub fn is_secret_argument(module: &str, name: &str) -> bool {
+    SECRET_NAME_PARTS.iter().any(|part| name.contains(part))
+        || modules::registry::traits(short_name(module)).secret_arguments.contains(&name)
+}
+
 /// Returns a module's name without its collection: `copy` for `ansible.builtin.copy`.
 pub fn short_name(name: &str) -> &str {
     // This runs dozens of times per task and host, and names are too short to justify the setup

@@ -6,6 +6,9 @@
 use super::job_events::{JobEvent, Listener, now};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use language::unstable::setting;
+use protocol::arguments::FromValue;
+use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::PathBuf;
@@ -19,6 +22,8 @@ const DEFAULT_MAX_RESULT_BYTES: usize = 700_000;
 /// Writes event files and the markers around their output.
 pub(super) struct JobFiles {
     directory: PathBuf,
+    /// `display_args_to_stdout`. AWX shows events to everyone who may read the job.
+    includes_arguments: bool,
 }
 
 /// Returns an environment variable, or `None` if it is unset or empty.
@@ -35,7 +40,10 @@ impl JobFiles {
             return None;
         }
         std::fs::create_dir_all(&directory).ok()?;
-        Some(JobFiles { directory })
+        let text = setting("ANSIBLE_DISPLAY_ARGS_TO_STDOUT", "defaults", "display_args_to_stdout");
+        let includes_arguments =
+            text.is_some_and(|text| bool::from_value(&Value::str(text)).is_ok_and(|is_on| is_on));
+        Some(JobFiles { directory, includes_arguments })
     }
 
     /// Writes an event to `<uuid>-partial.json` atomically, since ansible-runner looks for the file
@@ -53,6 +61,9 @@ impl Listener for JobFiles {
     /// Handles a job event: writes its file, and prints its output between two markers.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         let mut data = event.data.clone();
+        if let Some(arguments) = data.get_mut("task_args").filter(|_| !self.includes_arguments) {
+            *arguments = json!("");
+        }
         let uuid = data.get("uuid").cloned().unwrap_or_default();
         let parent = ["task_uuid", "play_uuid", "playbook_uuid"]
             .iter()

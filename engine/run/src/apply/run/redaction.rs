@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use language::diagnostic::Result;
 use language::vault::{REDACTED, Redaction, Vault};
+use playbook::{SECRET_NAME_PARTS, is_secret_argument};
 use protocol::arguments::FromValue;
 use protocol::change::Change;
 use protocol::messages::{Response, Status};
@@ -20,11 +21,6 @@ use std::sync::Arc;
 const PROGRAM_ARGUMENTS: [&str; 4] = ["_raw_params", "cmd", "argv", "stdin"];
 /// Return values that contain a program's output.
 const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stderr_lines", "msg"];
-
-/// An argument whose name contains one of these is secret, regardless of where its value comes
-/// from.
-pub(crate) const SECRET_NAME_PARTS: [&str; 5] =
-    ["password", "passphrase", "secret", "token", "api_key"];
 
 /// Further parts of keys, such as variable, header and parameter names, that suggest a secret value.
 const SECRET_KEY_PARTS: [&str; 5] = ["auth", "cookie", "cred", "key", "pass"];
@@ -42,10 +38,7 @@ const MIN_SECRET_BYTES: usize = 8;
 
 /// Marks password arguments, and arguments hidden by `no_log`, as secret.
 pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) -> Map {
-    let secret_arguments = modules::registry::traits(module).secret_arguments;
-    let has_secret_name = |name: &str| {
-        SECRET_NAME_PARTS.iter().any(|part| name.contains(part)) || secret_arguments.contains(&name)
-    };
+    let has_secret_name = |name: &str| is_secret_argument(module, name);
     let definition = modules::registry::find(module);
     // The other controller actions handle variables, which are left unchanged.
     if definition.is_none() && module != "raw" {

@@ -1,7 +1,7 @@
 //! The `invocation` key that results have with `-vvv`. It lists the module's arguments.
 
-use crate::apply::run::redaction::SECRET_NAME_PARTS;
 use contract::module::Module;
+use playbook::SECRET_NAME_PARTS;
 use protocol::value::{Map, Value};
 
 /// The placeholder for secret values in results.

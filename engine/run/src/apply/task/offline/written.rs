@@ -3,7 +3,6 @@
 use super::attributes::RenderedArgument;
 use super::{content, reads};
 use crate::apply::context::TaskContext;
-use crate::apply::run::redaction::SECRET_NAME_PARTS;
 use crate::declarations::Setting;
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
@@ -11,6 +10,7 @@ use language::template::{Binding, Scope};
 use language::unstable::offline;
 use language::vault::REDACTED;
 use language::yaml::{Data, Node};
+use playbook::SECRET_NAME_PARTS;
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use std::collections::BTreeMap;

@@ -1,8 +1,9 @@
 //! Describes the last result of a task that ran out of retries. The text becomes part of the
 //! failure message, which every output format shows.
 
-use crate::apply::run::redaction::{Redactor, SECRET_NAME_PARTS};
+use crate::apply::run::redaction::Redactor;
 use language::printable::truncated_value;
+use playbook::SECRET_NAME_PARTS;
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
 
