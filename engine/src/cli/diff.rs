@@ -8,6 +8,7 @@ mod accounting;
 mod attribution;
 mod base;
 mod comparison;
+mod decrypted;
 mod evaluation;
 mod git;
 mod membership;

@@ -2,6 +2,7 @@
 
 mod accounting;
 mod attribution;
+mod decrypted;
 mod discovery;
 mod handlers;
 mod imported_snapshots;

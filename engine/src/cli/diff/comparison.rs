@@ -8,7 +8,7 @@ use super::scope::ComparedScope;
 use super::survey::{Discovery, Revision, SurveyRequest};
 use super::tree::{RevisionTree, contains_dependencies, normalize};
 use super::workspace::{BASE, HEAD, Workspace};
-use super::{accounting, base};
+use super::{accounting, base, decrypted};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::annotations::Base;
@@ -104,7 +104,16 @@ impl Revisions {
         let mut workspace =
             Workspace { checkout: self.root(), project: &project, trees, request, environment };
 
-        let survey = workspace.survey(self.survey_request(&workspace)).map_err(system_error)?;
+        let run_survey = || workspace.survey(self.survey_request(&workspace)).map_err(system_error);
+        let mut survey = run_survey()?;
+        let plaintexts = std::mem::take(&mut survey.plaintexts);
+        for file in &plaintexts {
+            let tree = &workspace.trees[file.side];
+            tree.replace_content(&file.path, &file.masked).map_err(system_error)?;
+        }
+        if !plaintexts.is_empty() {
+            survey = run_survey()?;
+        }
         workspace.request.changed_variables = survey.changed_variables(&project);
         let scopes = survey
             .scopes
@@ -113,7 +122,8 @@ impl Revisions {
         let mut scopes = scopes.collect::<io::Result<Vec<_>>>().map_err(system_error)?;
         if scopes.is_empty() {
             let error = Diagnostic::input("found no playbook among the files that git tracks");
-            return Err(vec![error.hint("pass a playbook, or add it with `git add`")]);
+            let error = error.hint("pass a playbook, or add it with `git add`");
+            return Err(decrypted::errors_before(&plaintexts, error));
         }
         let printed = scopes.iter().filter(|scope| shows_warnings || !scope.is_opened);
         printed
@@ -122,7 +132,8 @@ impl Revisions {
             .into_iter()
             .for_each(eprint);
         if scopes.iter().all(|scope| !scope.is_opened) {
-            return Err(vec![Diagnostic::input("the work tree cannot be evaluated")]);
+            let error = Diagnostic::input("the work tree cannot be evaluated");
+            return Err(decrypted::errors_before(&plaintexts, error));
         }
         for (path, file) in workspace.trees[HEAD].changed_opaque_files(&workspace.trees[BASE]) {
             for scope in scopes.iter_mut().filter(|compared| compared.scope.targets.is_none()) {
@@ -130,7 +141,10 @@ impl Revisions {
             }
         }
         let accounts = accounting::account(&workspace, &survey, &scopes);
-        Ok(Outcome::combine(base, self.root(), scopes, accounts, survey.is_discovered))
+        let mut outcome =
+            Outcome::combine(base, self.root(), scopes, accounts, survey.is_discovered);
+        decrypted::add_to_review(&plaintexts, &mut outcome.review);
+        Ok(outcome)
     }
 
     fn survey_request(&self, workspace: &Workspace<'_>) -> SurveyRequest {

@@ -15,7 +15,7 @@ const SUBMODULE_MODE: &str = "160000";
 
 /// How the stored content of a file starts if a filter provides the real one.
 const LFS_PREFIX: &[u8] = b"version https://git-lfs";
-const GIT_CRYPT_PREFIX: &[u8] = b"\0GITCRYPT\0";
+pub(super) const GIT_CRYPT_PREFIX: &[u8] = b"\0GITCRYPT\0";
 
 /// A git work tree.
 pub(super) struct Repository {

@@ -6,6 +6,7 @@ mod index;
 mod inline_variables;
 mod inventories;
 mod layout;
+mod plaintexts;
 mod projects;
 mod reach;
 mod references;
@@ -17,6 +18,7 @@ use index::Index;
 use inventories::Sources;
 use inventory::{Inventory, ReadOptions};
 use layout::Owner;
+pub(super) use plaintexts::Plaintext;
 use reach::{Playbooks, Reach, Tracer};
 use run::declarations::ChangedVariables;
 use serde::{Deserialize, Serialize};
@@ -70,6 +72,8 @@ pub(super) struct Survey {
     /// False if the only scope is that of the command line.
     pub(super) is_discovered: bool,
     pub(super) files: BTreeMap<PathBuf, FileNote>,
+    /// The secrets that must be masked before the revisions are surveyed again and evaluated.
+    pub(super) plaintexts: Vec<Plaintext>,
 }
 
 impl Survey {
@@ -255,7 +259,8 @@ impl SurveyRequest {
                 });
             }
         }
-        Survey { scopes, is_discovered, files }
+        let plaintexts = plaintexts::find(&self.revisions, &self.changed);
+        Survey { scopes, is_discovered, files, plaintexts }
     }
 
     /// Adds the changed variables of an inventory file, if it can be read on its own.

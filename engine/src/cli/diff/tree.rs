@@ -91,6 +91,18 @@ impl RevisionTree {
         Ok(())
     }
 
+    /// Replaces the content of a regular file. It still counts as the same version.
+    pub(super) fn replace_content(&self, path: &Path, content: &str) -> io::Result<()> {
+        let full_path = self.root.join(path);
+        // A process that has read the revisions chose the path.
+        if !self.versions.contains_key(path) || !full_path.symlink_metadata()?.is_file() {
+            return Err(io::Error::other(format!("the path `{}` is not valid", path.display())));
+        }
+        let mut file = File::create(full_path)?;
+        file.write_all(content.as_bytes())?;
+        file.set_modified(UNIX_EPOCH)
+    }
+
     /// Hard-links the file of another tree if it is this git object. Returns false if it is not.
     pub(super) fn share_file(
         &mut self,
