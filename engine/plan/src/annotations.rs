@@ -3,6 +3,7 @@
 
 use crate::PlannedResult;
 use crate::calls::{Grant, HostCalls};
+use crate::hidden_values::SealedTrace;
 use crate::review::Review;
 use crate::rules::{ChangeClass, Verdict};
 use indexmap::IndexMap;
@@ -38,6 +39,9 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub calls: Option<Vec<HostCalls>>,
+    /// The texts that the plan replaces with placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) hidden: Vec<SealedTrace>,
     /// For a plan without `calls`: what its tasks would be granted if it were saved.
     #[doc(hidden)]
     #[serde(skip)]

@@ -369,6 +369,14 @@ pub struct ReviewedCall {
     gaps: Vec<CallGap>,
 }
 
+impl ReviewedCall {
+    /// Returns the parts of its arguments that the call stores as text.
+    pub(crate) fn known_texts(&mut self) -> impl Iterator<Item = &mut String> {
+        let gaps = self.gaps.iter_mut();
+        gaps.flat_map(|gap| gap.around.iter_mut().chain(gap.around_anywhere.iter_mut().flatten()))
+    }
+}
+
 /// A value that is known only after apply.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct CallGap {

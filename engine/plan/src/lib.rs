@@ -16,6 +16,7 @@ pub mod event;
 mod exposed_secrets;
 pub mod fingerprint;
 mod hidden_metadata;
+pub mod hidden_values;
 mod loop_rows;
 mod record;
 pub mod review;

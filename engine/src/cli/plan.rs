@@ -18,6 +18,7 @@ use language::diagnostic::{
 use plan::Recorder;
 use plan::annotations::Annotations;
 use plan::event::{Observer, Observers};
+use plan::hidden_values::HiddenValues;
 use plan::saved::{Commits, Extras, SavedPlan};
 use report::live::ProgressDisplay;
 use report::plan::overview::Overview;
@@ -221,7 +222,7 @@ impl Plan {
         let grant_log = fingerprinter.is_none().then(|| session.log_grants());
         let recorder = (self.record.is_some() || revisions.is_some() || self.base_last_applied)
             .then(|| session.enable_snapshot_recording());
-        let ((plan, annotations), run) = run_plan(&session, &self.profile, |plan, extras| {
+        let ((plan, annotations), run) = run_plan(&session, &self.profile, |plan, mut extras| {
             let mut command = saved::recorded_command(
                 &session,
                 &self.hosts,
@@ -234,7 +235,7 @@ impl Plan {
             if self.out.is_some() {
                 saved::warn_about_external_files(&command);
             }
-            let saved = saved::build_saved_plan(plan, command, &key);
+            let mut saved = saved::build_saved_plan(plan, command, &key);
             let grant_log = grant_log.filter(|_| saved.plan.totals().has_work());
             let unsaved_grants = grant_log.map(|log| log.grants()).unwrap_or_default();
             let mut annotations = rules::annotations_for(&session, &saved.plan);
@@ -268,6 +269,9 @@ impl Plan {
                 }
             }
             self.rules.check(&session, &saved, &extras, &mut annotations)?;
+            let secrets = HiddenValues::collect();
+            let unprinted = if self.show.is_text() { &secrets.for_terminal() } else { &secrets };
+            unprinted.hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
             let condensed_plan =
                 self.show.is_text().then(|| without_repeated_failures(&saved.plan));
             let condensed_plan =
@@ -279,9 +283,12 @@ impl Plan {
                 session.verbosity > 0 || self.diff,
                 || super::inspection::graph::svg_if_small(&session),
             );
-            self.out
-                .as_ref()
-                .map_or(Ok(()), |path| saved.write_annotated(path, &extras, &annotations))?;
+            if let Some(path) = &self.out {
+                if self.show.is_text() {
+                    secrets.hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
+                }
+                saved.write_annotated(path, &extras, &annotations)?;
+            }
             Ok((saved.plan, annotations))
         })?;
         if !session.observes() && run.progress.has_observable_command() && has_unknowns(&plan) {

@@ -20,6 +20,7 @@ use plan::calls::CallIndex;
 use plan::compare::{Comparison, Deviation};
 use plan::document::PlanDocument;
 use plan::fingerprint::Fingerprinter;
+use plan::hidden_values::{HiddenValues, Source};
 use plan::saved::{ExtraVarsSource, Extras, FORMAT, PlanOptions, SavedPlan, VERSION};
 use plan::staleness;
 use run::apply::UndoScope;
@@ -206,6 +207,8 @@ pub(super) struct ValidatedPlan {
     pub(super) extras: Extras,
     /// The plan, adapted to this clone.
     pub(super) plan: plan::Plan,
+    /// The values that `saved` and `extras` hide.
+    pub(super) hidden_values: HiddenValues,
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale_hosts: Vec<String>,
@@ -232,7 +235,7 @@ pub(super) fn read_unedited(path: &Path) -> Result<PlanDocument, Vec<Diagnostic>
 /// host has become unreachable.
 pub(super) fn validate(
     path: &Path,
-    PlanDocument { saved, extras, annotations }: PlanDocument,
+    PlanDocument { saved, extras, mut annotations }: PlanDocument,
     resumes: bool,
     needs_all_hosts: bool,
     hosts: &InventoryOptions,
@@ -253,7 +256,7 @@ pub(super) fn validate(
         )]);
     }
     let recorder = Recorder::comparable_with(&annotations);
-    let saved_undo = annotations.undo;
+    let saved_undo = annotations.undo.take();
     enter_plan_directory(path, &saved.command);
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
@@ -312,9 +315,12 @@ pub(super) fn validate(
             .fold(stale_error("is stale: it now has additional inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
+    let hidden_values = find_hidden_values(&saved, &annotations);
+    hidden_values.reveal_calls(&mut annotations.calls);
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
-    let mut saved_plan = saved.relocated_to_clone(&plan);
+    hidden_values.hide_replaced_values(&mut plan);
+    let mut saved_plan = hidden_values.reveal(&saved, &extras).0.relocated_to_clone(&plan);
     if !annotations.names_delegates {
         saved_plan.clear_delegates();
         plan.clear_delegates();
@@ -386,10 +392,26 @@ pub(super) fn validate(
         stale_hosts,
         unreachable_count,
         plan: saved_plan,
+        hidden_values,
         saved,
         extras,
         undo,
     })
+}
+
+/// Finds the values that a plan hides, and warns about those that have changed.
+fn find_hidden_values(saved: &SavedPlan, annotations: &Annotations) -> HiddenValues {
+    let (values, changed) = HiddenValues::of_saved_plan(saved, annotations);
+    for source in changed {
+        let summary = match source {
+            Source::Variable(name) => {
+                format!("the plan was made with a different environment variable `{name}`")
+            }
+            Source::File(path) => format!("the plan was made with a different content of `{path}`"),
+        };
+        eprint(&Diagnostic::new(Kind::Stale, summary).render_warning(Paint::stderr().colour));
+    }
+    values
 }
 
 /// Fails unless templates follow the same rules as when the plan was made.
@@ -460,13 +482,15 @@ fn enter_plan_directory(path: &Path, command: &PlanOptions) {
 /// Prints a host's deviations from the plan to stderr.
 pub(super) fn print_deviations(host: &str, deviations: &[Deviation], summary: &str) {
     let mut error = Diagnostic::new(Kind::Stale, format!("{host} {summary}"));
+    let secrets = HiddenValues::collect().for_terminal();
     for deviation in deviations {
         let Deviation { task, what, expected, found, .. } = deviation;
-        let note_text = match found.split_once('\n') {
+        let mut note_text = match found.split_once('\n') {
             // Print a multi-line diff below the summary.
             Some((first, lines)) => format!("{what}: {first}  # {task}\n{lines}"),
             None => format!("{what}: expected {expected}, found {found}  # {task}"),
         };
+        secrets.hide_in_text(&mut note_text);
         error = error.note(note_text);
     }
     let error = error.hint("plan again, and have it reviewed");

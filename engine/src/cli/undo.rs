@@ -12,6 +12,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED,
 use plan::Plan;
 use plan::annotations::UndoSummary;
 use plan::fingerprint::Fingerprinter;
+use plan::hidden_values::HiddenValues;
 use plan::saved::Extras;
 use report::plan::text::{self, Style};
 use run::apply::{HostExit, Run, UndoScope as Scope, UndoTarget};
@@ -129,7 +130,7 @@ impl Undo {
         if let Some(path) = &self.out {
             let (key, fingerprinter) = saved::new_fingerprinter()?;
             session.set_fingerprinter(fingerprinter.clone());
-            let UndoPlan { mut plan, extras, summary, exit_code } =
+            let UndoPlan { mut plan, mut extras, summary, exit_code } =
                 plan_and_print(&session, &scope)?;
             let (hosts, connection) = (&self.hosts, &self.connection);
             let command = saved::recorded_command(
@@ -142,9 +143,10 @@ impl Undo {
             saved::warn_about_external_files(&command);
             // Every format of `engine show` has the warnings.
             plan.warnings.extend(summary.warnings());
-            let saved = saved::build_saved_plan(plan, command, &key);
+            let mut saved = saved::build_saved_plan(plan, command, &key);
             let mut annotations = rules::annotations_for(&session, &saved.plan);
             annotations.undo = Some(summary);
+            HiddenValues::collect().hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
             saved.write_annotated(path, &extras, &annotations)?;
             eprint(&saved_message(path, &saved.plan, &Default::default()));
             return Ok(exit_code);

@@ -7,6 +7,7 @@ mod comment;
 mod default_playbook;
 mod delegates;
 mod diff;
+mod environment;
 mod escaping;
 mod guesses;
 mod literal_text;

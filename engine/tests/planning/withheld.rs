@@ -1,4 +1,4 @@
-//! Reports omit content under `diff: false`, private keys, and the text of owner-only files.
+//! Reports omit content under `diff: false`, private keys, and the text of private files.
 
 use crate::support::launcher;
 use crate::support::project::Project;
@@ -19,6 +19,10 @@ fn project(tasks: &str) -> Project {
 
 fn write_with_mode(project: &Project, name: &str, mode: u32, content: &str) {
     project.write(name, content);
+    set_mode(project, name, mode);
+}
+
+fn set_mode(project: &Project, name: &str, mode: u32) {
     std::fs::set_permissions(project.path(name), PermissionsExt::from_mode(mode)).unwrap();
 }
 
@@ -94,7 +98,7 @@ fn saved_plan_verifies_what_it_does_not_show() {
 
 #[test]
 fn drift_prune_and_undo_withhold_content() {
-    for (keyword, mode, new) in [("diff: false", 0o644, "canary-new"), ("", 0o600, "new")] {
+    for (keyword, mode, new) in [("diff: false", 0o644, "canary-new"), ("", 0o640, "new")] {
         let project = project(&format!(
             "
     - {{copy: {{dest: ./whole, content: \"{new}\\n\"}}, {keyword}}}
@@ -204,7 +208,7 @@ fn owner_only_files_show_only_declared_text() {
 }
 
 #[test]
-fn files_in_an_owner_only_directory_show_only_declared_text() {
+fn files_in_a_private_directory_show_only_declared_text() {
     let project = project(
         r#"
     - lineinfile: {path: ./private/app/line, regexp: ^port, line: port=2}
@@ -216,15 +220,127 @@ fn files_in_an_owner_only_directory_show_only_declared_text() {
         write_with_mode(&project, name, 0o644, "password=canary\nport=1\n");
     }
     write_with_mode(&project, "public", 0o644, "neighbour\n");
-    for directory in ["private", ""] {
-        std::fs::set_permissions(project.path(directory), PermissionsExt::from_mode(0o700))
-            .unwrap();
-    }
+    set_mode(&project, "private", 0o750);
     let text = plan(&project);
     assert!(text.contains("+port=2") && text.contains("neighbour"), "{text}");
     without_canary(project.run(0, "apply plan.json"));
     without_canary(project.run(0, "undo -i hosts --out undo.json"));
     without_canary(project.lines("undo.json").join("\n"));
+}
+
+#[test]
+fn text_that_any_user_cannot_read_is_withheld() {
+    let project = project(
+        r#"
+    - {lineinfile: {path: "./{{ item }}", line: "added-{{ item }}"}, loop: [group, others, acl, link, public]}
+    - file: {path: ./opened, mode: "0644"}
+    - lineinfile: {path: ./opened, line: added-opened}
+    - copy: {src: ./group, dest: ./copied, remote_src: true, mode: "0644"}
+    - lineinfile: {path: ./copied, line: added-copied}
+    - get_url: {url: "file://{{ playbook_dir }}/group", dest: ./fetched, mode: "0644"}
+    - unarchive: {src: "{{ playbook_dir }}/all.tar", dest: ./unpacked, remote_src: true, mode: "0600"}
+    - replace: {path: ./repeated, regexp: '^password=(.*)\n\Z', replace: '\g<0>again=\1x\n'}
+    - report: {path: "{{ playbook_dir }}/group"}
+"#,
+    );
+    let modes = [("group", 0o640), ("others", 0o604), ("acl", 0o644), ("opened", 0o600)];
+    for (name, mode) in modes.into_iter().chain([("repeated", 0o640), ("hidden/file", 0o644)]) {
+        write_with_mode(&project, name, mode, "password=canary\n");
+    }
+    set_mode(&project, "hidden", 0o710);
+    std::os::unix::fs::symlink("hidden/file", project.path("link")).unwrap();
+    deny_one_user(&project, "acl");
+    write_with_mode(&project, "public", 0o644, "neighbour\n");
+    write_with_mode(&project, "unpacked/file", 0o644, "old\n");
+    let mut tar = Command::new("tar");
+    launcher::run(
+        tar.args(["-cf", "all.tar", "-C", "hidden", "file"]).current_dir(project.path("")),
+        0,
+    );
+    set_mode(&project, "all.tar", 0o640);
+    let module = r#"#!/usr/bin/env python3
+from ansible.module_utils.basic import AnsibleModule
+module = AnsibleModule(argument_spec={'path': {}}, supports_check_mode=True)
+module.exit_json(changed=True, diff={'before': 'a=can' 'ary\n', 'after': 'a=can' 'ary\nadded-report\n'})
+"#;
+    write_with_mode(&project, "library/report.py", 0o755, module);
+    let text = plan(&project);
+    for name in ["group", "others", "acl", "link", "opened", "copied", "report"] {
+        assert!(text.contains(&format!("+added-{name}")), "{name}: {text}");
+    }
+    assert!(text.contains("neighbour"), "{text}");
+    without_canary(project.run(0, "apply plan.json"));
+    without_canary(project.run(0, "undo -i hosts --out undo.json"));
+    without_canary(project.lines("undo.json").join("\n"));
+}
+
+/// Gives a file the mode 0644, and an ACL with the entry `user:4242:---`.
+fn deny_one_user(project: &Project, name: &str) {
+    let mut acl = 2_u32.to_le_bytes().to_vec();
+    for (tag, permissions) in [(0x01_u8, 6), (0x02, 0), (0x04, 4), (0x10, 4), (0x20, 4)] {
+        acl.extend([tag, 0, permissions, 0]);
+        acl.extend(if tag == 0x02 { 4242 } else { u32::MAX }.to_le_bytes());
+    }
+    let flags = rustix::fs::XattrFlags::empty();
+    rustix::fs::setxattr(project.path(name), "system.posix_acl_access", &acl, flags).unwrap();
+}
+
+#[test]
+fn undo_withholds_the_private_files_that_it_creates_again() {
+    let project = project(
+        "\n    - {file: {path: './{{ item }}', state: absent}, loop: [group, acl, kept/file, gone]}",
+    );
+    for (name, mode) in
+        [("group", 0o640), ("acl", 0o644), ("kept/file", 0o644), ("gone/file", 0o644)]
+    {
+        write_with_mode(&project, name, mode, "password=canary\n");
+    }
+    deny_one_user(&project, "acl");
+    ["kept", "gone"].into_iter().for_each(|name| set_mode(&project, name, 0o700));
+    without_canary(project.run(0, "apply -i hosts --yes"));
+    without_canary(project.run(0, "undo -i hosts --out undo.json"));
+    without_canary(project.lines("undo.json").join("\n"));
+    without_canary(project.run(0, "apply undo.json"));
+    assert_eq!(project.lines("gone/file"), ["password=canary"]);
+}
+
+#[test]
+fn text_from_slurp_is_withheld_where_other_tasks_use_it() {
+    let project = project(
+        r#"
+    - {slurp: {src: ./source}, register: read}
+    - set_fact: {text: "{{ read.content | b64decode }}"}
+    - assert: {that: "read.keys() | select('match', '_') | list == []"}
+    - copy: {dest: ./whole, content: "{{ text }}"}
+    - lineinfile: {path: ./line, create: true, line: "declared-line {{ text | regex_search('can.*') }}"}
+    - command: echo {{ read.content }} {{ text.split()[1] }}
+"#,
+    );
+    let write = |token| {
+        write_with_mode(&project, "source", 0o640, &format!("declared-line\ntoken={token}\n"))
+    };
+    write("canary-one");
+    let text = plan(&project);
+    assert!(text.contains("declared-line (from ") && !text.contains("ZGVjbGFy"), "{text}");
+    write("canary-two");
+    without_canary(project.run(STALE, "apply plan.json"));
+    write("canary-one");
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("line"), ["declared-line canary-one"]);
+}
+
+#[test]
+fn withheld_line_may_turn_out_to_be_unchanged() {
+    let project = project(
+        r#"
+    - {command: echo 2, register: port}
+    - copy: {dest: ./whole, content: "added\nport={{ port.stdout }}\nend\n"}
+"#,
+    );
+    write_with_mode(&project, "whole", 0o640, "port=2\nend\n");
+    assert!(!plan(&project).contains("port=2"));
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("whole"), ["added", "port=2", "end"]);
 }
 
 #[test]

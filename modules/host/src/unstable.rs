@@ -11,7 +11,9 @@ pub use crate::notes::{read_note, write_note};
 pub use crate::processes::session::enter_session;
 pub use crate::records::ledger::adoption::Adoption;
 pub use crate::records::ledger::drift::DriftScope;
-pub use crate::records::ledger::environment_values::EnvironmentValues;
+pub use crate::records::ledger::environment_values::{
+    EnvironmentValues, SESSION_VARIABLES, is_credential_variable,
+};
 pub use crate::records::ledger::generations::{Generation, RunOutcome};
 pub use crate::records::ledger::handler_owners::handle_handler_query;
 pub use crate::records::ledger::journal::encryption::RecordKeys;

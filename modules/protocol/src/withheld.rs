@@ -9,6 +9,9 @@ use crate::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use crate::value::Value;
 use crate::value::private_keys;
 
+/// The return value with which `slurp` marks the content of a private file. The controller removes it.
+pub const PRIVATE_CONTENT_MARKER: &str = "_is_private";
+
 /// Returns true for an attribute that `diff: false` leaves visible, because it describes what
 /// happens to a resource and not what the resource contains. Rules depend on some of these.
 pub fn is_metadata(attribute: &str) -> bool {
@@ -29,6 +32,48 @@ pub fn withhold_field(field: &mut Field) {
         if !matches!(value, Value::Null | Value::Unknown(_) | Value::Bool(_)) {
             *value = value.withheld(None);
         }
+    }
+}
+
+/// Withholds a text behind the form that `show` gives its lines, unless that hides nothing.
+pub fn withhold_lines(text: &str, show: impl Fn(&str) -> String) -> Value {
+    let show = |line: &str| if line.trim().is_empty() { line.to_owned() } else { show(line) };
+    let shown = text.split('\n').map(show).collect::<Vec<_>>().join("\n");
+    if shown == text { text.into() } else { Value::str(text).withheld(Some(shown)) }
+}
+
+/// Withholds the lines of a text, or the strings in a list or dictionary, that `declared` does not
+/// contain.
+pub fn withhold_strings(value: &Value, declared: &str) -> Value {
+    fn shown(value: &Value, declared: &str) -> Value {
+        match value {
+            Value::Str(text) if !declared.contains(&**text) => NOT_SHOWN.into(),
+            Value::List(items) => Value::list(items.iter().map(|item| shown(item, declared))),
+            Value::Map(entries) => Value::map(entries.iter().map(|(key, item)| {
+                let key = key.to_string();
+                let item = if is_metadata(&key) { item.clone() } else { shown(item, declared) };
+                (key, item)
+            })),
+            _ => value.clone(),
+        }
+    }
+    match value {
+        _ if value.has_secret() || value.first_unknown().is_some() => value.clone(),
+        Value::Str(text) => withhold_lines(text, |line| {
+            if declared.contains(line) { line } else { NOT_SHOWN }.into()
+        }),
+        _ => {
+            let shown = shown(value, declared).to_string();
+            if shown.contains(NOT_SHOWN) { value.withheld(Some(shown)) } else { value.clone() }
+        }
+    }
+}
+
+/// Withholds what the task does not declare again of a change's old `attribute`. Use it for free
+/// text that only privileged users can read, such as a container's environment.
+pub fn withhold_old_value(change: &mut Change, attribute: &str) {
+    for field in change.fields.iter_mut().filter(|field| field.name == attribute) {
+        field.before = withhold_strings(&field.before, &field.after.redacted().to_string());
     }
 }
 

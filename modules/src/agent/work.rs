@@ -124,9 +124,6 @@ pub(super) fn handle_request(
         TextSource::Arguments(request.args.clone())
     };
     host.set_text_source(text_source, records.secrets.hides_diff());
-    if let Some(directory) = &request.directory {
-        host.set_project_directory(directory);
-    }
     let mut completion = if request.is_for_ledger() {
         handle_ledger_request(
             &mut records.ledger,

@@ -39,7 +39,11 @@ fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> boo
             (fingerprint.before.is_some(), fingerprint.after.is_some())
         });
     let values_match = |is_known: bool, planned: &Value, current: &Value| {
-        if planned.as_str().zip(current.as_str()).is_some_and(|(a, b)| matches_shown_part(a, b)) {
+        // A list or dictionary with withheld parts is displayed as a string.
+        let is_comparable =
+            |text: &&str| planned.as_str().is_some() || read_text(text).has(Gap::Withheld);
+        let text = current.as_str().filter(is_comparable);
+        if text.is_some_and(|text| matches_shown_part(&planned.to_string(), text)) {
             return true;
         }
         let (planned, current) = (planned.redacted().to_json(), current.to_json());

@@ -13,6 +13,7 @@ use language::confinement::Identity;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use language::vault::Vault;
+use plan::hidden_values::HiddenValues;
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -294,7 +295,9 @@ impl SnapshotRecorder {
             let (source, groups) = (source.to_string_lossy().into(), inventory.groups_of(name));
             hosts.insert(name.clone(), RecordedHost { source, groups, ..RecordedHost::default() });
         }
-        let has_secret = |text: &str| !vault.secrets_in(text).is_empty();
+        let environment = HiddenValues::of_environment();
+        let has_secret =
+            |text: &str| !vault.secrets_in(text).is_empty() || environment.occur_in(text);
         let mut contents = BTreeMap::new();
         for (host, results) in std::mem::take(&mut *lock(&self.results)) {
             for (observation, returns) in results {

@@ -78,6 +78,7 @@ impl Apply {
             saved,
             extras,
             plan,
+            hidden_values,
             mut session,
             stale_hosts,
             unreachable_count,
@@ -103,7 +104,12 @@ impl Apply {
         // A plan file must not choose programs to run, so only this command's policies apply.
         let mut rechecked_annotations = annotations.clone();
         rechecked_annotations.verdicts.clear();
-        self.rules.check(&session, &saved, &extras, &mut rechecked_annotations)?;
+        hidden_values.reveal_calls(&mut rechecked_annotations.calls);
+        let (revealed, revealed_extras) = hidden_values.reveal(&saved, &extras);
+        self.rules.check(&session, &revealed, &revealed_extras, &mut rechecked_annotations)?;
+        let unreported = revealed_extras.unreported.as_deref();
+        let unreported = unreported.map(|unreported| saved.relocate_unreported(unreported));
+        drop((revealed, revealed_extras));
         print(&text::render_verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
         if rechecked_annotations.is_rejected() {
             return Ok(self.report_rejection());
@@ -139,10 +145,6 @@ impl Apply {
         let applied_plan =
             SavedPlan { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
         saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
-        let unreported = extras
-            .unreported
-            .as_deref()
-            .map(|unreported| applied_plan.relocate_unreported(unreported));
         let outcome = self.apply_and_report(
             &session,
             Some(ApprovedPlan {

@@ -6,6 +6,7 @@ use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Kind};
 use language::files::checkout;
 use plan::compare::{AllowanceUse, Deviation, Guard};
+use plan::hidden_values::HiddenValues;
 use report::live::ProgressDisplay;
 use report::plan::html;
 use report::plan::html::TaskTimings;
@@ -78,7 +79,7 @@ pub(super) fn write_html_report(
     path: &Path,
     session: &Session,
     plan: &plan::Plan,
-    timeline: TaskTimings,
+    mut timeline: TaskTimings,
 ) -> Result<(), Vec<Diagnostic>> {
     let playbooks: Vec<String> =
         session.playbooks.iter().map(|path| path.display().to_string()).collect();
@@ -89,8 +90,11 @@ pub(super) fn write_html_report(
         env!("CARGO_PKG_VERSION"),
         plan::saved::now()
     );
+    let (secrets, mut plan) = (HiddenValues::collect(), plan.clone());
+    secrets.hide_in_plan(&mut plan);
+    timeline.task_names().for_each(|name| secrets.hide_in_text(name));
     let page = html::Page {
-        plan,
+        plan: &plan,
         about: subtitle,
         graph: crate::cli::inspection::graph::svg_if_small(session),
         timeline: Some(timeline),

@@ -7,6 +7,7 @@ use crate::cli::setup::runtime::runtime;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use plan::event::Observers;
+use plan::hidden_values::HiddenValues;
 use plan::{Plan, Recorder};
 use protocol::change::ResourcePattern;
 use protocol::model::kind::Kind;
@@ -95,7 +96,8 @@ impl Drift {
             run.remotes.close().await;
             unverified
         });
-        let (plan, unknown_hosts) = (recorder.plan(), &unverified.unknown_hosts);
+        let (mut plan, unknown_hosts) = (recorder.plan(), &unverified.unknown_hosts);
+        HiddenValues::collect().hide_in_plan(&mut plan);
         match self.format {
             Format::Text => {
                 let drift_plan = without_partly_checked(&plan, &unverified, &work_left);

@@ -13,6 +13,7 @@ use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
+use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::path::PathBuf;
@@ -242,6 +243,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for (name, old, new) in differences {
             change = change.field(&name, old, new);
         }
+        withhold_old_value(&mut change, "env");
         let state_name = |is_running: bool| if is_running { "running" } else { "stopped" };
         if is_running != should_run {
             change = change.field(

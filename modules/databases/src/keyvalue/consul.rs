@@ -13,6 +13,7 @@ use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::Value;
 use serde_json::Value as Json;
 use std::path::PathBuf;
@@ -87,8 +88,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 } else {
                     decoded_value(&existing[0]).into()
                 };
-                let change =
+                let mut change =
                     change.field(if args.recurse { "keys" } else { "value" }, before, Value::Null);
+                withhold_old_value(&mut change, "value");
                 host.perform_change(change, Value::Null, |host| write(args, "DELETE", None, host))?;
             }
             Ok(outcome)
@@ -124,6 +126,7 @@ fn converge_key(
     let mut change = Change::new(action, "consul key", args.key.as_str());
     if current.map(decoded_value).as_ref() != Some(wanted) {
         change = change.field("value", current.map(decoded_value), wanted.as_str());
+        withhold_old_value(&mut change, "value");
     }
     let flags = current.map(|entry| entry["Flags"].to_string());
     if args.flags.is_some() && args.flags != flags {
@@ -305,7 +308,7 @@ mod tests {
         let (_, changes) = harness.apply(&MODULE, args("9"));
         assert_eq!(planned.changes, changes);
         assert_eq!(
-            (changes[0].action, changes[0].fields[0].before.to_string().as_str()),
+            (changes[0].action, changes[0].fields[0].before.disclosed().to_string().as_str()),
             (Action::Update, "80")
         );
         let put =

@@ -12,6 +12,7 @@ use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::withheld::withhold_old_value;
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -76,8 +77,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (_, None) => Action::Delete,
         _ => Action::Update,
     };
-    let change =
+    let mut change =
         Change::new(action, "etcd key", args.key.as_str()).field("value", existing, wanted.clone());
+    withhold_old_value(&mut change, "value");
     host.perform_change(change, wanted.clone().into(), |host| {
         let key = STANDARD.encode(&args.key);
         let request = match &wanted {

@@ -9,6 +9,7 @@ use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::Value;
 use std::time::Duration;
 
@@ -147,7 +148,8 @@ fn converge_value(
         _ => Action::Update,
     };
     let exists = current.is_some();
-    let change = Change::new(action, "znode", path).field("value", current, wanted.clone());
+    let mut change = Change::new(action, "znode", path).field("value", current, wanted.clone());
+    withhold_old_value(&mut change, "value");
     host.perform_change(change, wanted.clone().into(), |_| work(wanted.as_deref(), exists))
 }
 

@@ -182,6 +182,7 @@ impl Host {
     pub fn fetch(&mut self, request: &Request) -> Result<Response, ModuleError> {
         if let Some(path) = request.url.strip_prefix("file://") {
             let path = PathBuf::from(percent_decode(path));
+            self.inherit_privacy(&path);
             let body = self
                 .files()
                 .read_large(&path)?

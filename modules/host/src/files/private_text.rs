@@ -1,18 +1,22 @@
 //! Withholds the text of private files from changes, unless the task itself declares that text. A
-//! file is private if only its owner can read or reach it, or if a task with `diff: false` has
-//! written it.
+//! file is private unless every user of the host can read it. So is a file that a task with
+//! `diff: false` has written.
 
+use super::content::desired::is_displayed_digest;
+use super::metadata::default_acl::grants_everyone;
+use super::metadata::xattrs::{self, ACCESS_ACL};
+use super::{Stat, system};
 use crate::Host;
-use crate::files::content::desired::is_displayed_digest;
 use protocol::change::{Change, Field};
-use protocol::unstable::withheld::{NOT_SHOWN, withhold_content, withhold_field};
+use protocol::unstable::withheld::{
+    NOT_SHOWN, withhold_content, withhold_field, withhold_lines, withhold_strings,
+};
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-const GROUP_OR_OTHERS_READ: u32 = 0o044;
-const GROUP_OR_OTHERS_SEARCH: u32 = 0o011;
-const STICKY: u32 = 0o1000;
+const READ: u32 = 0o4;
+const SEARCH: u32 = 0o1;
 
 /// Where the text that a request writes comes from.
 #[doc(hidden)]
@@ -33,11 +37,14 @@ struct Disclosure {
     hides_diff: bool,
 }
 
-/// The project's directory, if this host is the controller.
-struct ProjectDirectory(PathBuf);
+/// Returns true if every user has `permission`. The owner can always change the mode.
+fn is_open(mode: u32, acl: Option<&[u8]>, permission: u32) -> bool {
+    mode & mode >> 3 & permission != 0 && acl.is_none_or(|acl| grants_everyone(acl, permission))
+}
 
-pub(crate) fn is_owner_only(mode: u32) -> bool {
-    mode & GROUP_OR_OTHERS_READ == 0
+/// Returns true if a file with this mode is private, wherever it is.
+pub(crate) fn is_private_mode(mode: u32, acl: Option<&[u8]>) -> bool {
+    !is_open(mode, acl, READ)
 }
 
 impl Host {
@@ -47,10 +54,18 @@ impl Host {
         self.memory.agent.set(Disclosure { source, hides_diff });
     }
 
-    /// Records that this host is the controller, with the project in `directory`.
+    /// Keeps what the current module run writes out of reports, if it comes from a private file.
     #[doc(hidden)]
-    pub fn set_project_directory(&mut self, directory: &Path) {
-        self.memory.agent.set(ProjectDirectory(directory.to_owned()));
+    pub fn inherit_privacy(&mut self, source: &Path) {
+        if self.is_private_file(source) {
+            self.set_text_source(TextSource::PrivateFile, self.hides_diff());
+        }
+    }
+
+    /// Returns true if the current module run writes text from a private file.
+    pub(crate) fn copies_private_text(&self) -> bool {
+        let disclosure = self.memory.agent.get::<Disclosure>();
+        disclosure.is_some_and(|disclosure| matches!(disclosure.source, TextSource::PrivateFile))
     }
 
     /// Returns true if the current changes belong to a task with `diff: false`.
@@ -65,36 +80,34 @@ impl Host {
     }
 
     /// Returns true if a file is private. So is one that cannot be examined.
-    pub(crate) fn is_private_file(&mut self, path: &Path) -> bool {
+    #[doc(hidden)]
+    pub fn is_private_file(&mut self, path: &Path) -> bool {
         let Ok(resolved) = self.files().resolve_symlinks(path) else { return true };
-        let Ok(stat) = self.files().stat_resolved(&resolved) else { return true };
-        stat.is_some_and(|stat| is_owner_only(stat.mode)) || self.is_private_path(&resolved)
+        !self.is_open_to_everyone(&resolved, READ) || self.is_private_path(&resolved)
     }
 
     /// Returns true if a file at this path is private whatever its own mode.
     pub(crate) fn is_private_path(&mut self, resolved: &Path) -> bool {
-        self.has_hidden_diff(resolved) || self.is_in_private_directory(resolved)
+        self.has_hidden_diff(resolved)
+            || !resolved.ancestors().skip(1).all(|above| self.is_open_to_everyone(above, SEARCH))
     }
 
-    /// Returns true if only its owner can enter one of the directories above a path.
-    ///
-    /// That mode says nothing about a directory directly in `/tmp`, where it is the default, or
-    /// about one that contains the project, whose files reports quote anyway.
-    fn is_in_private_directory(&mut self, resolved: &Path) -> bool {
-        let project = self.memory.agent.get::<ProjectDirectory>().map(|project| project.0.clone());
-        let contains_project =
-            |directory| project.as_ref().is_some_and(|project| project.starts_with(directory));
-        let mut is_child_private = false;
-        for directory in resolved.ancestors().skip(1) {
-            let Ok(stat) = self.files().stat_resolved(directory) else { return true };
-            let Some(stat) = stat else { continue };
-            if is_child_private && stat.mode & STICKY == 0 {
-                return true;
-            }
-            is_child_private =
-                stat.mode & GROUP_OR_OTHERS_SEARCH == 0 && !contains_project(directory);
-        }
-        false
+    /// Returns true if every user has `permission` for a path, if it exists. That must hold on the
+    /// disk as well as after the planned changes, because a plan is published before it is applied.
+    fn is_open_to_everyone(&mut self, resolved: &Path, permission: u32) -> bool {
+        let acl = xattrs::read(resolved, ACCESS_ACL);
+        let allows =
+            |stat: Option<Stat>| stat.is_none_or(|it| is_open(it.mode, acl.as_deref(), permission));
+        system::stat(resolved).is_ok_and(allows)
+            && self.files().stat_resolved(resolved).is_ok_and(allows)
+    }
+
+    /// Withholds the host's text from the diff that an external module reports, unless the diff is
+    /// that of a public file at `path`.
+    #[doc(hidden)]
+    pub fn withhold_reported_text(&mut self, change: &mut Change, path: Option<&Path>) {
+        let is_private = path.is_none_or(|path| !path.is_file() || self.is_private_file(path));
+        self.withhold_private_text(change, is_private);
     }
 
     /// Withholds the content that a change to a file or crontab must not show.
@@ -119,13 +132,6 @@ fn plain_text(value: &Value) -> Option<&str> {
     value.as_str().filter(|text| !value.has_secret() && !is_displayed_digest(text))
 }
 
-/// Withholds a text behind the form that `show` gives its lines, unless that hides nothing.
-fn withhold_lines(text: &str, show: impl Fn(&str) -> String) -> Value {
-    let show = |line: &str| if line.trim().is_empty() { line.to_owned() } else { show(line) };
-    let shown = text.split('\n').map(show).collect::<Vec<_>>().join("\n");
-    if shown == text { text.into() } else { Value::str(text).withheld(Some(shown)) }
-}
-
 fn withhold_replaced_lines(field: &mut Field) {
     let Some(before) = plain_text(&field.before) else { return };
     let kept: HashSet<&str> = field.after.as_str().unwrap_or_default().split('\n').collect();
@@ -134,18 +140,24 @@ fn withhold_replaced_lines(field: &mut Field) {
 }
 
 fn withhold_undeclared(field: &mut Field, args: &Map) {
+    let declared = args.values().map(Value::to_string).collect::<Vec<_>>().join("\n");
     let (Some(before), Some(after)) = (plain_text(&field.before), plain_text(&field.after)) else {
         // Without both texts, old lines cannot be distinguished from new ones.
         if matches!(field.before, Value::Str(_)) {
             withhold_field(field);
+        } else if matches!(field.before, Value::Map(_) | Value::List(_)) {
+            field.before = withhold_strings(&field.before, &declared);
+            field.after = withhold_strings(&field.after, &declared);
         }
         return;
     };
-    let declared = args.values().map(Value::to_string).collect::<Vec<_>>().join("\n");
     let [old, new] = [before, after].map(|text| text.split('\n').collect::<HashSet<_>>());
     // A rewritten line may keep parts of the line that it replaces.
     let old_words: HashSet<&str> = old.difference(&new).flat_map(|line| words(line)).collect();
-    let is_private = |word: &str| old_words.contains(word) && !declared.contains(word);
+    // A regular expression can also copy text from other lines, and join it with declared text.
+    let has_pattern = args.keys().any(|name| matches!(name.as_str(), Some("regexp" | "regex")));
+    let is_private =
+        |word: &str| (has_pattern || old_words.contains(word)) && !declared.contains(word);
     let show = |line: &str| {
         if declared.contains(line.trim()) {
             line.to_owned()

@@ -1,7 +1,6 @@
 //! The files into which secrets were written. Their content is redacted wherever a later task shows
 //! or returns it.
 
-use crate::files::private_text::TextSource;
 use crate::{Host, normalize_path};
 use protocol::ledger::Resource;
 use protocol::value::{Map, Value};
@@ -69,9 +68,10 @@ impl Host {
         !paths.is_empty() && paths.contains(&normalize_path(resolved))
     }
 
-    /// Keeps what a task with `diff: false` writes out of the diffs of later tasks.
+    /// Keeps what a task with `diff: false` writes, or what a task copies from a private file, out
+    /// of the diffs of later tasks.
     pub(crate) fn remember_hidden_diff(&mut self, resolved: &Path) {
-        if self.hides_diff() {
+        if self.hides_diff() || self.copies_private_text() {
             self.secret_files.hidden_diffs.insert(normalize_path(resolved));
         }
     }
@@ -112,13 +112,11 @@ impl Host {
     }
 
     /// Treats what the current module run writes as secret, if it copies from a file that holds a
-    /// secret. The content of a file that only its owner can read is kept out of reports.
+    /// secret. The content of a private file is kept out of reports.
     pub fn inherit_secrecy(&mut self, source: &Path) {
         self.record_copy_source(source);
         self.secret |= self.holds_secret(source);
-        if self.is_private_file(source) {
-            self.set_text_source(TextSource::PrivateFile, self.hides_diff());
-        }
+        self.inherit_privacy(source);
     }
 
     /// Marks a command's output as secret if it repeats content of a secret file that the command

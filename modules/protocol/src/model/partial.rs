@@ -60,16 +60,26 @@ fn produces_planned_text(planned: &[Hunk<Text>], current: &str) -> bool {
         };
         let (mut text, mut at) = (String::new(), hunk.from);
         for change in changes.extract_if(.., |change| is_in_hunk(change)) {
-            text.extend(
-                hunk.old[at - hunk.from..change.from - hunk.from].iter().map(String::as_str),
-            );
+            push_unchanged(&mut text, &hunk.old[at - hunk.from..change.from - hunk.from], hunk);
             text.extend(change.new);
             at = change.from + change.removed_count;
         }
-        text.extend(hunk.old[at - hunk.from..].iter().map(String::as_str));
+        push_unchanged(&mut text, &hunk.old[at - hunk.from..], hunk);
         Text::concat(&hunk.new).matches(&text)
     });
     all_hunks_match && changes.is_empty()
+}
+
+/// Appends old lines that the actual change keeps. A withheld one may already be the line with a gap
+/// that the plan has in its place.
+fn push_unchanged(text: &mut String, lines: &[String], planned: &Hunk<Text>) {
+    for (line, index) in lines.iter().zip(text.matches('\n').count()..) {
+        let in_its_place = planned.new.get(index).filter(|new| new.has(Gap::Unknown));
+        match in_its_place.filter(|_| line.trim_end() == Gap::Withheld.placeholder()) {
+            Some(new) => text.push_str(&new.to_string()),
+            None => text.push_str(line),
+        }
+    }
 }
 
 /// Returns true if `lines` match a consecutive run of `patterns`.

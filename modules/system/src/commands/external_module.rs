@@ -259,6 +259,9 @@ fn parse_result(
     }
     if flag("changed") {
         let mut change = reported_change(args, &result);
+        let path = ["path", "dest"].iter().find_map(|name| args.arguments.get(*name)?.as_str());
+        let path = path.map(|path| host.expand_home(path));
+        host.withhold_reported_text(&mut change, path.as_deref());
         change.brought_by =
             (influence >= PlanInfluence::Possible).then(|| "an earlier change".into());
         host.record_module_change(&args.module, change);

@@ -7,6 +7,7 @@ use flate2::write::ZlibEncoder;
 use host::Host;
 use host::files::FileKind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::withheld::PRIVATE_CONTENT_MARKER;
 use protocol::value::Value;
 use std::io::Write;
 use std::path::PathBuf;
@@ -82,17 +83,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let content_value = |content: String| {
         if is_secret { Value::from(content).into_secret() } else { Value::from(content) }
     };
+    let mut outcome = Outcome::new().with("source", src_text.as_str());
+    if args.most.is_none() && !is_secret && host.is_private_file(&args.src) {
+        outcome = outcome.with(PRIVATE_CONTENT_MARKER, true);
+    }
     if !args.armor {
         let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
         let hint = "omit `armor: false`, and decode `content` with `b64decode`";
         let content = content
             .map_err(|_| Failure::new(format!("{src_text} is not valid UTF-8")).hint(hint))?;
-        return Ok(Outcome::new()
-            .with("source", src_text)
-            .with("encoding", "utf-8")
-            .with("content", content_value(content)));
+        return Ok(outcome.with("encoding", "utf-8").with("content", content_value(content)));
     }
-    let outcome = Outcome::new().with("source", src_text).with("encoding", "base64");
+    let outcome = outcome.with("encoding", "base64");
     let Some(max_bytes) = args.most else {
         return Ok(outcome.with(
             "content",

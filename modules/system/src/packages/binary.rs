@@ -198,6 +198,7 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
         (None, Some(url), None) => download(args, host, url),
         (None, None, Some(src)) if args.remote_src => {
             let missing = || ModuleError::failed(format!("{src} does not exist on the host"));
+            host.inherit_privacy(Path::new(src));
             host.files().read_large(Path::new(src))?.ok_or_else(missing)
         }
         (None, None, Some(src)) => {

@@ -28,6 +28,14 @@ pub struct TaskTimings {
     lanes: Vec<Lane>,
 }
 
+impl TaskTimings {
+    /// Returns the name of each task on each host.
+    #[doc(hidden)]
+    pub fn task_names(&mut self) -> impl Iterator<Item = &mut String> {
+        self.lanes.iter_mut().flat_map(|lane| &mut lane.spans).map(|span| &mut span.0)
+    }
+}
+
 #[derive(Debug, Clone, Serialize)]
 struct Lane {
     host: String,

@@ -10,6 +10,7 @@ use super::{
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::context::{TaskContext, calls};
+use crate::apply::outcome::disclosure::record_private_content;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::can_batch_packages;
 use crate::apply::run::records::ledger::stable_task_id;
@@ -373,6 +374,7 @@ pub(crate) async fn send_with_journal_step(
     if response.access {
         ctx.run.access_changes.record(&target.connection, target.user.as_ref());
     }
+    record_private_content(&mut response.returns);
     redactor.redact_response(&mut response);
     // The values of a `no_log` task may legitimately appear elsewhere.
     if !scope.hidden && !response.changes.is_empty() {

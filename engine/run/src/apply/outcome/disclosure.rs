@@ -1,9 +1,13 @@
 //! Decides what results show of content that the playbook has not made secret.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use plan::event::TaskResult;
+use plan::hidden_values::record_private_file;
 use protocol::change::Change;
 use protocol::unstable::private_keys;
 use protocol::unstable::withheld;
+use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 /// Applies a task's `diff` keyword. If it is unset, the text of private files stays withheld.
@@ -18,6 +22,19 @@ pub(crate) fn apply_diff_keyword(changes: &mut [Change], diff: Option<bool>) {
         }
         None => {}
     }
+}
+
+/// Keeps the content out of reports if a module has returned that of a private file.
+pub(crate) fn record_private_content(returns: &mut Map) {
+    if returns.shift_remove(withheld::PRIVATE_CONTENT_MARKER).is_none() {
+        return;
+    }
+    let text = |name: &str| returns.get(name).and_then(Value::as_str).unwrap_or_default();
+    let decoded = STANDARD.decode(text("content")).ok().filter(|_| text("encoding") == "base64");
+    record_private_file(
+        text("source").into(),
+        decoded.as_deref().unwrap_or(text("content").as_bytes()),
+    );
 }
 
 /// Removes private keys from a result's changes and messages.

@@ -20,6 +20,7 @@ use host::Host;
 use host::clients::docker::{Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
 
@@ -185,6 +186,7 @@ impl ContainerTask<'_> {
                 new_value,
             );
         }
+        withhold_old_value(&mut change, "env");
         if !carried_over.dropped_mounts.is_empty() {
             // The data is not deleted, but the new container cannot access it.
             change = change.field(

@@ -12,6 +12,7 @@ use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
@@ -323,6 +324,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if existing.is_null() { Value::Null } else { json_to_value(&current_value(option)) };
         change = change.field(option.name, before, json_to_value(&option.wanted));
     }
+    withhold_old_value(&mut change, "env");
     if must_recreate {
         change = change.field("mode", mode, args.mode.word());
     }

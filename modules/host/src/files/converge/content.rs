@@ -8,7 +8,7 @@ use crate::files::content::desired::{
 };
 use crate::files::perform::{FileStep, StepAction};
 use crate::files::prediction::uncertain_files::PartialContentDiff;
-use crate::files::private_text::is_owner_only;
+use crate::files::private_text::is_private_mode;
 use crate::files::{Content, DesiredPath, FileKind, Files, Stat};
 use crate::large_content::MAX_IN_MEMORY_BYTES;
 use formats::digest;
@@ -125,10 +125,9 @@ impl Files<'_> {
                 (shown_before, after),
             )?;
             change = change.field("content", shown_before, after);
-            let is_private = is_owner_only(attributes.mode)
-                || old.is_some_and(|stat| {
-                    is_owner_only(stat.mode) || self.host.is_private_path(&resolved)
-                });
+            // A task that restricts the mode shows that the text should not have been readable.
+            let is_private = old.is_some()
+                && (is_private_mode(attributes.mode, None) || self.host.is_private_file(&resolved));
             self.host.withhold_private_text(&mut change, is_private && !has_only_hash);
             if edited_lines.is_some() {
                 change

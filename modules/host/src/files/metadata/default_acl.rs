@@ -22,6 +22,13 @@ pub(in crate::files) fn permissions(acl: &[u8], tag: u16) -> Option<u32> {
     Some(u32::from(entry[2] & 7))
 }
 
+/// Returns true if no entry of an access ACL denies `permission` to a user other than the owner.
+pub(in crate::files) fn grants_everyone(acl: &[u8], permission: u32) -> bool {
+    let mut entries = acl.get(4..).unwrap_or_default().chunks_exact(8);
+    entries
+        .all(|entry| entry[..2] == OWNER_TAG.to_le_bytes() || u32::from(entry[2]) & permission != 0)
+}
+
 fn allowed_mode(acl: &[u8]) -> Option<u32> {
     let group = permissions(acl, MASK_TAG).or_else(|| permissions(acl, GROUP_TAG))?;
     Some(permissions(acl, OWNER_TAG)? << 6 | group << 3 | permissions(acl, OTHERS_TAG)?)

@@ -9,15 +9,27 @@ use serde::{Deserialize, Serialize};
 /// A shorter value would match by chance.
 const MIN_BYTES: usize = 6;
 /// The variables that only describe the operator's session.
-const SESSION_VARIABLES: [&str; 8] =
-    ["HOME", "LANG", "LOGNAME", "PATH", "PWD", "SHELL", "TMPDIR", "USER"];
+pub const SESSION_VARIABLES: [&str; 12] = [
+    "HOME",
+    "HOSTNAME",
+    "LANG",
+    "LC_ALL",
+    "LOGNAME",
+    "PATH",
+    "PWD",
+    "SHELL",
+    "SUDO_USER",
+    "TMPDIR",
+    "TZ",
+    "USER",
+];
 
 /// The names and values of the controller's environment variables that occur in a request.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct EnvironmentValues(Vec<(String, String)>);
 
 /// Returns true if the name of an environment variable suggests a credential.
-pub(super) fn is_credential_variable(name: &str) -> bool {
+pub fn is_credential_variable(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     ["PASS", "_PWD", "SECRET", "TOKEN", "_KEY", "CREDENTIAL"].iter().any(|part| name.contains(part))
 }

@@ -218,6 +218,7 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
             .into()
     };
     let path = host.expand_home(src);
+    host.inherit_privacy(&path);
     host.files().read_large(&path)?.ok_or_else(missing)
 }
 

@@ -1,7 +1,8 @@
 //! Restores files, directories and links.
 
 use super::{Obstacle, RestoreResult, Restorer, require_fully_restored};
-use crate::files::private_text::{TextSource, is_owner_only};
+use crate::files::metadata::xattrs::{self, ACCESS_ACL};
+use crate::files::private_text::{TextSource, is_private_mode};
 use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, display_path};
 use crate::records::ledger::model::to_path;
 use crate::records::ledger::storage;
@@ -218,14 +219,15 @@ impl<'a> Restorer<'a> {
             in_place: Some(true),
             ..DesiredPath::default()
         };
-        if self.is_encrypted(wanted) && !history.is_secret {
-            self.host.set_text_source(TextSource::PrivateFile, history.hides_diff);
-        } else if matches!(desired.mode, Some(Mode::Bits(mode)) if !is_owner_only(mode))
+        // An ACL is recorded only if the run has changed or removed it.
+        let acl = xattr_fields::decode(wanted, |_| true).remove(ACCESS_ACL);
+        let acl = acl.or_else(|| xattrs::read(path, ACCESS_ACL));
+        // The restored text may have been public even if the current text is not.
+        let was_public = matches!(desired.mode, Some(Mode::Bits(mode)) if !is_private_mode(mode, acl.as_deref()))
             && !self.host.is_private_path(path)
-        {
-            // The restored text was not private, even if the current text is.
-            self.host.set_text_source(TextSource::Task, history.hides_diff);
-        }
+            && (history.is_secret || !self.is_encrypted(wanted));
+        let source = if was_public { TextSource::Task } else { TextSource::PrivateFile };
+        self.host.set_text_source(source, history.hides_diff);
         let restored = xattr_fields::decode(wanted, |name| history.has_field(name));
         self.host.with_metadata(
             |metadata| metadata.restored = restored,
