@@ -6,6 +6,11 @@ pub use crate::files::metadata::{Creation, DesiredMetadata};
 pub use crate::files::private_text::TextSource;
 pub use crate::files::system::umask;
 pub use crate::firewall::access::PortAccess;
+pub use crate::firewall::simulation::firewalld::{ZoneConfig, ZoneEdit};
+pub use crate::firewall::simulation::iptables::{
+    IptablesEdit, IptablesTable, RulePresence, SimulatedTable,
+};
+pub use crate::firewall::simulation::ufw::UfwEdit;
 pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
 pub use crate::processes::session::enter_session;

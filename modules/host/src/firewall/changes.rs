@@ -94,6 +94,7 @@ impl Firewall<'_> {
         backend: Backend,
         zone: Option<&str>,
     ) -> Result<Ruleset, ModuleError> {
+        self.require_no_stopped_service()?;
         let ruleset = match backend {
             Backend::Firewalld => self.read_firewalld(zone)?,
             Backend::Ufw => self.read_ufw()?,
@@ -137,7 +138,15 @@ impl Firewall<'_> {
             Backend::Iptables => self.change_iptables(&before, edits)?,
         }
         if !self.host.is_live() {
-            edits.iter().for_each(|edit| self.store_prediction(backend, zone, edit));
+            // The simulation lacks nftables, a firewall that is not installed yet, and the file that
+            // `iptables-save` writes.
+            let simulated = match backend {
+                Backend::Nftables => before.clone(),
+                _ => self.read_rules(backend, zone)?,
+            };
+            for edit in edits.iter().filter_map(|edit| edit.pending_in(&simulated, backend)) {
+                self.store_prediction(backend, zone, &edit);
+            }
             return Ok(before.with_edits(edits, backend));
         }
         let after = self.read_rules(backend, zone)?;

@@ -3,6 +3,7 @@
 
 use super::changes::Edit;
 use super::rules::{Filter, Network, Removal, Rule, Ruleset, Selector, Traffic};
+use super::simulation::firewalld::{ZoneConfig, ZoneEdit};
 use super::zones::{Zone, parse_zones};
 use super::{Firewall, OpenPorts};
 use crate::Command;
@@ -32,8 +33,10 @@ pub(super) fn is_firewalld_running() -> bool {
 impl Firewall<'_> {
     pub(super) fn read_firewalld(&mut self, zone: Option<&str>) -> Result<Ruleset, ModuleError> {
         // Each `firewall-cmd` call takes about a third of a second, so all zones are listed at once.
-        let running = parse_zones(&self.query_firewalld(&["--list-all-zones"])?);
-        let saved = parse_zones(&self.query_firewalld(&["--permanent", "--list-all-zones"])?);
+        let mut running = parse_zones(&self.query_firewalld(&["--list-all-zones"])?);
+        let mut saved = parse_zones(&self.query_firewalld(&["--permanent", "--list-all-zones"])?);
+        self.replay_zone_edits(&mut running, false)?;
+        self.replay_zone_edits(&mut saved, true)?;
         let name = match zone {
             Some(name) => name.to_owned(),
             None => self.query_firewalld(&["--get-default-zone"])?.trim().to_owned(),
@@ -66,30 +69,40 @@ impl Firewall<'_> {
             let filters = if permanent { &before.saved } else { &before.running };
             let is_selected =
                 |edit: &&Edit| Some(open) == if permanent { edit.saved } else { edit.running };
-            let mut options = Vec::new();
+            let mut settings = Vec::new();
             for Edit { ports, .. } in edits.iter().filter(is_selected) {
                 let port = format!("{}/{}", ports.format_ports('-'), ports.protocol);
                 if open {
-                    options.push(match &ports.source {
-                        None => format!("--add-port={port}"),
-                        Some(source) => format!("--add-rich-rule={}", rich_rule(ports, source)),
+                    settings.push(match &ports.source {
+                        None => ("port", port),
+                        Some(source) => ("rich-rule", rich_rule(ports, source)),
                     });
                     continue;
                 }
                 for rule in filters.iter().flat_map(|f| f.removable_rules(&ports.traffic())) {
-                    options.push(match &rule.removal {
-                        Removal::Whole(text) => format!("--remove-rich-rule={}", text.concat()),
-                        _ => format!("--remove-port={port}"),
+                    settings.push(match &rule.removal {
+                        Removal::Whole(text) => ("rich-rule", text.concat()),
+                        _ => ("port", port.clone()),
                     });
                 }
             }
-            if !options.is_empty() {
+            if !settings.is_empty() {
                 let mut argv = vec!["firewall-cmd".to_string()];
                 argv.extend(permanent.then(|| "--permanent".to_string()));
                 argv.extend(zone.map(|zone| format!("--zone={zone}")));
-                argv.extend(options);
+                let option = if open { "add" } else { "remove" };
+                argv.extend(
+                    settings.iter().map(|(kind, value)| format!("--{option}-{kind}={value}")),
+                );
                 let verb = if open { "open" } else { "close" };
                 self.run_change(argv, &format!("firewalld cannot {verb} ports"))?;
+            }
+            let config = ZoneConfig { program: "firewall-cmd", zone, is_permanent: permanent };
+            for (kind, value) in settings {
+                self.simulate_zone(
+                    config,
+                    ZoneEdit::Set { kind: kind.into(), value, is_enabled: open },
+                )?;
             }
         }
         Ok(())

@@ -4,6 +4,7 @@ use super::changes::Edit;
 use super::rules::{
     ChainRule, Chains, Filter, Network, Removal, Rule, Ruleset, Selector, Traffic, Verdict,
 };
+use super::simulation::iptables::{IptablesEdit, IptablesTable};
 use super::{Firewall, OpenPorts, has_program};
 use formats::shell::split_words;
 use protocol::outcome::ModuleError;
@@ -51,7 +52,15 @@ impl Firewall<'_> {
         if !has_program(program) {
             return Ok(None);
         }
-        Ok(parse_input_rules(&self.list_rules(&[program, "-w", "-S"])?.stdout_text(), program))
+        Ok(parse_input_rules(&self.list_filter_table(program)?, program))
+    }
+
+    /// Returns the output of `iptables -S`, as it will be after a plan's earlier tasks.
+    pub(super) fn list_filter_table(&mut self, program: &str) -> Result<String, ModuleError> {
+        match self.simulated_table(IptablesTable { program, name: "filter" })? {
+            Some(table) => Ok(table.listing()),
+            None => Ok(self.list_rules(&[program, "-w", "-S"])?.stdout_text()),
+        }
     }
 
     pub(super) fn read_iptables(&mut self) -> Result<Ruleset, ModuleError> {
@@ -102,15 +111,25 @@ impl Firewall<'_> {
         filter: &Filter,
         edits: &[Edit],
     ) -> Result<(), ModuleError> {
+        let table = IptablesTable { program, name: "filter" };
         for Edit { ports, running, .. } in edits {
             if *running == Some(true) && filter.lacks_rule_for(&ports.traffic()) {
-                let argv =
-                    [program, "-w", "-I"].map(String::from).into_iter().chain(rule_words(ports));
+                let mut rule = rule_words(ports);
+                let argv = [program, "-w", "-I"].map(String::from).into_iter().chain(rule.clone());
                 self.run_change(argv, &format!("{program} cannot open {ports}"))?;
+                let chain = rule.remove(0);
+                self.simulate_iptables(
+                    table,
+                    IptablesEdit::Add { chain, rule, position: Some(1) },
+                )?;
             } else if *running == Some(false) {
                 for words in removable_words(filter, ports) {
-                    let argv = [program, "-w", "-D"].map(String::from).into_iter().chain(words);
+                    let argv =
+                        [program, "-w", "-D"].map(String::from).into_iter().chain(words.clone());
                     self.run_change(argv, &format!("{program} cannot close {ports}"))?;
+                    let Some((chain, rule)) = words.split_first() else { continue };
+                    let (chain, rule) = (chain.clone(), rule.to_vec());
+                    self.simulate_iptables(table, IptablesEdit::Delete { chain, rule })?;
                 }
             }
         }

@@ -9,6 +9,7 @@ mod nftables_json;
 mod planned;
 pub mod published;
 mod rules;
+pub(crate) mod simulation;
 mod ufw;
 pub(crate) mod unfiltered;
 pub mod zones;
@@ -28,6 +29,16 @@ pub(crate) use access::{Claimant, PortClaim};
 pub(crate) use changes::Edit;
 
 pub(crate) const KIND: &str = "port";
+
+/// Units that load rules when they start, and may remove them when they stop.
+pub(crate) const RULE_LOADING_UNITS: [(&str, Backend); 6] = [
+    ("nftables", Backend::Nftables),
+    ("iptables", Backend::Iptables),
+    ("ip6tables", Backend::Iptables),
+    ("netfilter-persistent", Backend::Iptables),
+    ("ufw", Backend::Ufw),
+    ("firewalld", Backend::Firewalld),
+];
 
 /// A firewall implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -176,8 +187,9 @@ impl Firewall<'_> {
     /// Detects the active firewall. Returns `None` if nothing filters incoming traffic.
     ///
     /// # Errors
-    /// Returns `ModuleError::Unknown` in a plan that would install a firewall.
+    /// Returns `ModuleError::Unknown` in a plan that would install or stop a firewall.
     pub fn detect(&mut self) -> Result<Option<Backend>, ModuleError> {
+        self.require_no_stopped_service()?;
         if firewalld::is_firewalld_running() {
             return Ok(Some(Backend::Firewalld));
         }

@@ -11,31 +11,21 @@ impl Firewall<'_> {
     pub(crate) fn would_block_port(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
         let Ok(port_range) = OpenPorts::parse(&port.to_string(), None) else { return Ok(None) };
         if self.ufw_blocks_by_default()? && !self.ufw_accepts(&port_range)? {
-            let is_allowed = self
-                .planned_rules("firewall rule")
-                .iter()
-                .any(|rule| ufw_rule_may_accept(rule, port));
+            // If ufw is not installed yet, only the tasks show its rules.
+            let is_allowed = self.are_ufw_rules_unknown()
+                && self
+                    .planned_rules("firewall rule")
+                    .iter()
+                    .any(|rule| ufw_rule_may_accept(rule, port));
             return Ok((!is_allowed).then_some(Backend::Ufw));
         }
         if self.planned_value("chain", "iptables -t filter INPUT policy").as_deref() == Some("DROP")
         {
-            let current_rules = self
-                .host
-                .query(&crate::Command::new(["iptables", "-w", "-S", "INPUT"]))?
-                .stdout_text();
-            let planned = self.planned_rules("rule");
-            let rules = current_rules
-                .lines()
-                .filter_map(|line| line.strip_prefix("-A "))
-                .map(str::to_owned);
-            let mut rules = rules.chain(
-                planned
-                    .iter()
-                    .filter_map(|rule| rule.strip_prefix("iptables -t filter "))
-                    .map(str::to_owned),
-            );
-            return Ok((!rules.any(|rule| iptables_rule_may_accept(&rule, port)))
-                .then_some(Backend::Iptables));
+            let listing = self.list_filter_table("iptables")?;
+            let mut rules = listing.lines().filter_map(|line| line.strip_prefix("-A "));
+            let blocks = listing.lines().any(|line| line == "-P INPUT DROP")
+                && !rules.any(|rule| iptables_rule_may_accept(rule, port));
+            return Ok(blocks.then_some(Backend::Iptables));
         }
         Ok(None)
     }

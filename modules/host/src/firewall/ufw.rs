@@ -4,6 +4,7 @@
 use super::Firewall;
 use super::changes::Edit;
 use super::rules::{Filter, Network, Removal, Rule, Ruleset, Selector, Traffic};
+use super::simulation::ufw::UfwEdit;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
@@ -14,6 +15,9 @@ impl Firewall<'_> {
     }
 
     pub(super) fn read_ufw(&mut self) -> Result<Ruleset, ModuleError> {
+        if self.are_ufw_rules_unknown() && Path::new("/etc/ufw/user.rules").exists() {
+            return Err(ModuleError::Unknown("ufw's rules (an earlier task changes them)".into()));
+        }
         let mut files = vec![("/etc/ufw/user.rules", Network::ALL_IPV4)];
         let is_ipv6_on = |line: &str| line.trim().replace('"', "").eq_ignore_ascii_case("ipv6=yes");
         if self.read_text("/etc/default/ufw")?.lines().any(is_ipv6_on)
@@ -44,8 +48,8 @@ impl Firewall<'_> {
             let source = ports.source.as_deref().unwrap_or("any");
             let rule = ["proto", &ports.protocol, "from", source, "to", "any", "port", &range];
             if *running == Some(true) {
-                let argv = ["ufw", "allow"].into_iter().chain(rule);
-                self.run_change(argv, &format!("ufw cannot open {ports}"))?;
+                let arguments = ["allow"].into_iter().chain(rule);
+                self.change_ufw_rule(arguments, &format!("ufw cannot open {ports}"))?;
                 continue;
             }
             // One command removes the rules of both address families.
@@ -59,11 +63,21 @@ impl Firewall<'_> {
             }
             for action in actions {
                 let action = action.iter().map(String::as_str);
-                let argv = ["ufw", "delete"].into_iter().chain(action).chain(rule);
-                self.run_change(argv, &format!("ufw cannot close {ports}"))?;
+                let arguments = ["delete"].into_iter().chain(action).chain(rule);
+                self.change_ufw_rule(arguments, &format!("ufw cannot close {ports}"))?;
             }
         }
         Ok(())
+    }
+
+    fn change_ufw_rule<'a>(
+        &mut self,
+        arguments: impl Iterator<Item = &'a str>,
+        error_context: &str,
+    ) -> Result<(), ModuleError> {
+        let arguments: Vec<String> = arguments.map(str::to_owned).collect();
+        self.run_change(["ufw".to_owned()].into_iter().chain(arguments.clone()), error_context)?;
+        self.simulate_ufw(UfwEdit::Rule(&arguments))
     }
 }
 

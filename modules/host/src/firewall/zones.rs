@@ -11,6 +11,18 @@ use std::collections::BTreeSet;
 /// The exit code for an unknown zone (`INVALID_ZONE` in firewall-cmd(1)).
 pub const INVALID_ZONE: i32 = 112;
 
+/// The label of each list in a zone's listing, and the word that completes `--add-` for it.
+pub(super) const SETTING_KINDS: [(&str, &str); 8] = [
+    ("services", "service"),
+    ("ports", "port"),
+    ("protocols", "protocol"),
+    ("sources", "source"),
+    ("source-ports", "source-port"),
+    ("forward-ports", "forward-port"),
+    ("icmp-blocks", "icmp-block"),
+    ("rich rules", "rich-rule"),
+];
+
 impl Host {
     /// Activates a zone that exists only in the permanent configuration, by reloading firewalld and
     /// restoring its runtime-only settings. A plan only checks that the zone will exist.
@@ -101,6 +113,15 @@ impl Zone {
         let setting = self.settings.iter().find(|(other, _)| other == label);
         setting.map_or(&[], |(_, values)| values.as_slice())
     }
+
+    pub(super) fn values_mut(&mut self, label: &str) -> &mut Vec<String> {
+        let index =
+            self.settings.iter().position(|(other, _)| other == label).unwrap_or_else(|| {
+                self.settings.push((label.to_owned(), Vec::new()));
+                self.settings.len() - 1
+            });
+        &mut self.settings[index].1
+    }
 }
 
 /// Parses the output of `firewall-cmd --list-all-zones`.
@@ -128,19 +149,9 @@ type ZoneEntry = (String, &'static str, Option<String>);
 
 /// Returns the settings in the output of `firewall-cmd --list-all-zones` that can be restored.
 fn parse_zone_entries(text: &str) -> BTreeSet<ZoneEntry> {
-    let kinds = [
-        ("services", "service"),
-        ("ports", "port"),
-        ("protocols", "protocol"),
-        ("sources", "source"),
-        ("source-ports", "source-port"),
-        ("forward-ports", "forward-port"),
-        ("icmp-blocks", "icmp-block"),
-        ("rich rules", "rich-rule"),
-    ];
     let mut found = BTreeSet::new();
     for zone in parse_zones(text) {
-        for (label, kind) in kinds {
+        for (label, kind) in SETTING_KINDS {
             let values = zone.values(label).iter().cloned();
             found.extend(values.map(|value| (zone.name.clone(), kind, Some(value))));
         }

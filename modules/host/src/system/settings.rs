@@ -51,6 +51,17 @@ impl Host {
         {
             return Ok(value);
         }
+        self.read_simulated_setting(setting, observe)
+    }
+
+    /// Like `read_setting`, but ignores the value that this plan has set. See
+    /// [`Host::converge_simulated_setting`].
+    #[doc(hidden)]
+    pub fn read_simulated_setting(
+        &mut self,
+        setting: Setting<'_>,
+        observe: impl FnOnce(&mut Host) -> Result<Value, ModuleError>,
+    ) -> Result<Value, ModuleError> {
         let assumption_count = self.assumption_count();
         match observe(self) {
             // An earlier task may yet install the program that reports the setting, and set a value
@@ -91,6 +102,28 @@ impl Host {
             }
             Ok(outputs)
         })
+    }
+
+    /// Like `converge_setting`, for a setting that changes to other resources may affect. In a plan,
+    /// `observe` must read a simulation of all those changes, which the caller keeps up to date.
+    #[doc(hidden)]
+    pub fn converge_simulated_setting(
+        &mut self,
+        setting: Setting<'_>,
+        wanted: &Value,
+        observe: impl Fn(&mut Host) -> Result<Value, ModuleError>,
+        commands: impl FnOnce(&Value) -> Vec<Command>,
+    ) -> Result<ConvergedSetting, ModuleError> {
+        let Setting { kind, name, field } = setting;
+        let key = (kind.to_owned(), format!("{name} {field}"));
+        // The value that an earlier task has set may be out of date.
+        let earlier = self.overlay.states.remove(&key);
+        let result = self.converge_setting(setting, wanted, observe, commands);
+        if let Some(earlier) = earlier {
+            let value = if result.is_ok() { wanted.clone() } else { earlier };
+            self.overlay.states.insert(key, value);
+        }
+        result
     }
 
     /// Like `converge_setting`, but makes the change with the closure `work`, which receives the

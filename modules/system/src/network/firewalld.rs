@@ -7,6 +7,7 @@ use host::firewall::zones::INVALID_ZONE;
 use host::overlay::creators::HostObject;
 use host::services::systemd::Scope;
 use host::system::settings::Setting;
+use host::unstable::{ZoneConfig, ZoneEdit};
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -241,9 +242,15 @@ impl FirewallCli<'_> {
         ["query", setting.add_verb(), "remove"].map(|verb| self.setting_command(verb, setting))
     }
 
-    /// Returns which configuration the commands act on: `permanent` or `runtime`.
+    /// Returns the configuration that the commands act on.
+    fn config(&self) -> ZoneConfig<'_> {
+        let is_permanent = self.use_permanent || self.program == OFFLINE_PROGRAM;
+        ZoneConfig { program: self.program, zone: self.zone, is_permanent }
+    }
+
+    /// Returns the name of that configuration: `permanent` or `runtime`.
     fn config_name(&self) -> &'static str {
-        if self.use_permanent || self.program == OFFLINE_PROGRAM { "permanent" } else { "runtime" }
+        if self.config().is_permanent { "permanent" } else { "runtime" }
     }
 }
 
@@ -262,6 +269,7 @@ fn converge_zone_setting(
     let name = zone_setting.resource_name(cli.zone);
     let setting = Setting { kind: "firewalld", name: &name, field: cli.config_name() };
     let query_command = cli.setting_command("query", zone_setting);
+    let (kind, value) = (zone_setting.kind, zone_setting.value.clone().unwrap_or_default());
     let query = |host: &mut Host| -> Result<Value, ModuleError> {
         let mut output = host.query(&query_command)?;
         if let Some(zone) =
@@ -278,10 +286,19 @@ fn converge_zone_setting(
                 |output| NOT_ENABLED_CODES.contains(&output.code),
             )?;
         }
-        Ok(if output.success() { present_value.clone() } else { Value::Null })
+        let mut is_enabled = output.success();
+        if host.firewall().is_zone_edited(cli.config(), kind)? {
+            let present = match kind {
+                "port" => list_ports(cli, host)?,
+                _ => is_enabled.then(|| value.clone()).into_iter().collect(),
+            };
+            is_enabled =
+                host.firewall().has_simulated_setting(cli.config(), kind, &value, present)?;
+        }
+        Ok(if is_enabled { present_value.clone() } else { Value::Null })
     };
     if let Some(interface) = args.interface.as_deref().filter(|_| should_enable)
-        && host.read_setting(setting, query)? == Value::Null
+        && host.read_simulated_setting(setting, query)? == Value::Null
         && let Some(zone) = zone_of_interface(cli, interface, host)?
     {
         // The command below moves the interface in one step, so this only records that it leaves.
@@ -309,7 +326,11 @@ fn converge_zone_setting(
     if can_expire && args.timeout > 0 {
         command.argv.push(format!("--timeout={}", args.timeout));
     }
-    host.converge_setting(setting, &wanted, observe, |_| vec![command]).map(|_| ())
+    if host.converge_simulated_setting(setting, &wanted, observe, |_| vec![command])?.differed {
+        let edit = ZoneEdit::Set { kind: kind.into(), value, is_enabled: should_enable };
+        host.firewall().simulate_zone(cli.config(), edit)?;
+    }
+    Ok(())
 }
 
 /// Returns the open parts of a port range that the task closes. firewalld reports a range as not
@@ -325,14 +346,21 @@ fn parts_to_close(
     let Some(range) = range.filter(|range| closes_ports && range.first < range.last) else {
         return Ok(Vec::new());
     };
+    let present = list_ports(cli, host)?;
+    let open = host.firewall().simulated_settings(cli.config(), "port", present)?;
+    let parts = overlaps(&range, &open.join(" ")).into_iter();
+    Ok(parts.map(|part| ZoneSetting { kind: "port", value: Some(part), inverted: false }).collect())
+}
+
+/// Returns the ports and port ranges that are open in the zone now.
+fn list_ports(cli: &FirewallCli<'_>, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output = host.query(&cli.command(&["--list-ports".to_owned()]))?;
     // An earlier task of the plan may create the zone.
     let output =
         host.require_answer_or_none(output, "cannot list firewalld's ports", |output| {
             output.code == INVALID_ZONE
         })?;
-    let parts = overlaps(&range, &output.stdout_text()).into_iter();
-    Ok(parts.map(|part| ZoneSetting { kind: "port", value: Some(part), inverted: false }).collect())
+    Ok(output.stdout_text().split_whitespace().map(str::to_owned).collect())
 }
 
 /// Returns the ports of `listing` that are in `range`, unless they make up the whole range.
@@ -354,18 +382,12 @@ fn zone_of_interface(
     interface: &str,
     host: &mut Host,
 ) -> Result<Option<String>, ModuleError> {
-    let suffix = format!(" interface {interface} {}", cli.config_name());
-    let mut planned = host.planned_resources("firewalld");
-    planned.retain(|(key, _)| key.ends_with(&suffix));
-    if !planned.is_empty() {
-        let bound = planned.iter().find(|(_, state)| *state != Value::Null);
-        return Ok(bound.and_then(|(key, _)| key.strip_suffix(&suffix)).map(str::to_owned));
-    }
     let option = format!("--get-zone-of-interface={interface}");
     let output = host.query(&FirewallCli { zone: None, ..*cli }.command(&[option]))?;
     let context = format!("cannot query firewalld for the zone of {interface}");
     let output = host.require_answer_or_none(output, &context, |output| output.code == NO_ZONE)?;
-    Ok(output.success().then(|| output.stdout_text().trim().to_owned()))
+    let present = output.success().then(|| output.stdout_text().trim().to_owned());
+    host.firewall().simulated_zone_of_interface(cli.config().is_permanent, interface, present)
 }
 
 /// Sets the zone's `target` or, if the task names neither a target nor a setting, creates or
@@ -400,12 +422,13 @@ fn converge_zone(
         let verb = if args.state == State::Present { "new" } else { "delete" };
         let build_commands =
             |_: &Value| vec![global_cli.command(&[format!("--{verb}-zone={zone}")])];
-        host.converge_setting(
-            Setting { kind: "firewalld zone", name: zone, field: "state" },
-            &wanted,
-            observe,
-            build_commands,
-        )?;
+        let setting = Setting { kind: "firewalld zone", name: zone, field: "state" };
+        let converged = host.converge_setting(setting, &wanted, observe, build_commands)?;
+        if converged.differed && args.state != State::Present {
+            host.firewall().simulate_zone(cli.config(), ZoneEdit::Delete)?;
+            let target = Value::str(Target::Default.word());
+            host.set_planned_state(setting.kind, &format!("{zone} target"), target);
+        }
     }
     if let Some(target) = args.target {
         let wanted = Value::str(if matches!(args.state, State::Present | State::Enabled) {

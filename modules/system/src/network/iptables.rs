@@ -2,6 +2,7 @@
 
 use contract::{arguments, module};
 use host::system::settings::Setting;
+use host::unstable::{IptablesEdit, IptablesTable, RulePresence};
 use host::{Command, Host, Output};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -249,6 +250,10 @@ fn iptables_command(args: &Args, program: &str, operation: &[&str], rule: &[Stri
     Command::new(argv)
 }
 
+fn table<'a>(args: &Args, program: &'a str) -> IptablesTable<'a> {
+    IptablesTable { program, name: args.table.word() }
+}
+
 /// Appends or inserts the rule unless `iptables -C` finds it; for `state: absent`, deletes every
 /// copy of it.
 fn converge_rule(
@@ -269,7 +274,16 @@ fn converge_rule(
                 .require_success(&format!("cannot set the state of the rule {name}: `iptables`"))
                 .map(|_| Value::Null);
         }
-        Ok(if output.success() { present_value.clone() } else { Value::Null })
+        let table = table(args, program);
+        Ok(match host.firewall().find_iptables_rule(table, chain, rule, output.success())? {
+            RulePresence::Present => present_value.clone(),
+            RulePresence::Absent => Value::Null,
+            // An apply may skip a planned change, but cannot make one that the plan lacks.
+            RulePresence::ProbablyAbsent if args.state == State::Present => Value::Null,
+            RulePresence::ProbablyAbsent | RulePresence::Unknown => {
+                Value::unknown(format!("the rules of the chain {chain}"))
+            }
+        })
     };
     let build_commands = |_: &Value| {
         if args.state == State::Absent {
@@ -288,13 +302,20 @@ fn converge_rule(
         };
         vec![iptables_command(args, program, &operation, rule)]
     };
-    host.converge_setting(
-        Setting { kind: "rule", name: &name, field: "state" },
-        &wanted,
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
+    let setting = Setting { kind: "rule", name: &name, field: "state" };
+    if !host.converge_simulated_setting(setting, &wanted, observe, build_commands)?.differed {
+        return Ok(());
+    }
+    let (chain, rule) = (chain.to_owned(), rule.to_vec());
+    let edit = match (args.state, args.action) {
+        (State::Absent, _) => IptablesEdit::Delete { chain, rule },
+        (State::Present, RulePosition::Append) => IptablesEdit::Add { chain, rule, position: None },
+        (State::Present, RulePosition::Insert) => {
+            let position = args.rule_num.as_deref().map_or(Some(1), |number| number.parse().ok());
+            IptablesEdit::Add { chain, rule, position }
+        }
+    };
+    host.firewall().simulate_iptables(table(args, program), edit)
 }
 
 /// Looks up a rule or chain. Fails if iptables cannot read the rules.
@@ -357,11 +378,10 @@ fn converge_chain(
     let name = chain_name(args, program, chain);
     let query_command = iptables_command(args, program, &["-S", chain], &[]);
     let observe = |host: &mut Host| {
-        Ok(if query_rules(host, &query_command)?.success() {
-            present_value.clone()
-        } else {
-            Value::Null
-        })
+        let is_on_host = query_rules(host, &query_command)?.success();
+        let simulated = host.firewall().simulated_table(table(args, program))?;
+        let exists = simulated.map_or(is_on_host, |table| table.has_chain(chain));
+        Ok(if exists { present_value.clone() } else { Value::Null })
     };
     let build_commands = |_: &Value| {
         vec![iptables_command(
@@ -371,13 +391,15 @@ fn converge_chain(
             &[],
         )]
     };
-    host.converge_setting(
-        Setting { kind: "chain", name: &name, field: "state" },
-        &wanted,
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
+    let setting = Setting { kind: "chain", name: &name, field: "state" };
+    let converged = host.converge_simulated_setting(setting, &wanted, observe, build_commands)?;
+    let chain = chain.to_owned();
+    let edit = match args.state {
+        _ if !converged.differed => return Ok(()),
+        State::Present => IptablesEdit::CreateChain { chain },
+        State::Absent => IptablesEdit::DeleteChain { chain },
+    };
+    host.firewall().simulate_iptables(table(args, program), edit)
 }
 
 fn set_policy(
@@ -392,6 +414,9 @@ fn set_policy(
     let observe = |host: &mut Host| {
         let output =
             host.query(&query_command)?.require_success("cannot read the policy")?.stdout_text();
+        if let Some(table) = host.firewall().simulated_table(table(args, program))? {
+            return Ok(table.policy(chain).map_or(Value::Null, Value::str));
+        }
         let line = output
             .lines()
             .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
@@ -399,13 +424,13 @@ fn set_policy(
     };
     let build_commands =
         |_: &Value| vec![iptables_command(args, program, &["-P", chain, policy.word()], &[])];
-    host.converge_setting(
-        Setting { kind: "chain", name: &name, field: "policy" },
-        &Value::str(policy.word()),
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
+    let setting = Setting { kind: "chain", name: &name, field: "policy" };
+    let wanted = Value::str(policy.word());
+    if !host.converge_simulated_setting(setting, &wanted, observe, build_commands)?.differed {
+        return Ok(());
+    }
+    let edit = IptablesEdit::SetPolicy { chain: chain.to_owned(), policy: policy.word().into() };
+    host.firewall().simulate_iptables(table(args, program), edit)
 }
 
 /// Deletes all rules in the task's chain, or in the whole table if it names no chain.
@@ -426,6 +451,10 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
                 is_not_found,
             )?;
         }
+        if let Some(table) = host.firewall().simulated_table(table(args, program))? {
+            let unknown = || Value::unknown("the rules that earlier tasks leave");
+            return Ok(table.listed_rules(args.chain.as_deref()).map_or_else(unknown, Value::from));
+        }
         let output = output.stdout_text();
         Ok(Value::from(
             output.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
@@ -435,13 +464,12 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
         vec![iptables_command(args, program, &[&["-F"], chain_args.as_slice()].concat(), &[])]
     };
     let no_rules = Value::from(Vec::<String>::new());
-    host.converge_setting(
-        Setting { kind: "chain", name: name.trim(), field: "rules" },
-        &no_rules,
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
+    let setting = Setting { kind: "chain", name: name.trim(), field: "rules" };
+    if !host.converge_simulated_setting(setting, &no_rules, observe, build_commands)?.differed {
+        return Ok(());
+    }
+    let edit = IptablesEdit::Flush { chain: args.chain.clone() };
+    host.firewall().simulate_iptables(table(args, program), edit)
 }
 
 /// Returns the list `name` of the `tcp_flags` argument as strings; empty if it is missing.

@@ -4,10 +4,10 @@ use contract::{arguments, module};
 use host::firewall::OpenPorts;
 use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::system::settings::Setting;
+use host::unstable::UfwEdit;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
-use protocol::model::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use std::collections::HashSet;
@@ -163,6 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         // that name.
         host.sleep_if_live(Duration::from_secs(1))?;
         run_state_command(args.state, &["ufw", "--force", "reset"], host)?;
+        host.firewall().simulate_ufw(UfwEdit::Reset)?;
     }
     if let Some(rule) = args.rule {
         set_rule(args, rule, host)?;
@@ -170,7 +171,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match args.state {
         Some(State::Enabled) => set_enabled(true, host)?,
         Some(State::Disabled) => set_enabled(false, host)?,
-        Some(State::Reloaded) => run_state_command(args.state, &["ufw", "reload"], host)?,
+        Some(State::Reloaded) => {
+            run_state_command(args.state, &["ufw", "reload"], host)?;
+            host.firewall().simulate_ufw(UfwEdit::Reload)?;
+        }
         _ => {}
     }
     Ok(outcome)
@@ -207,6 +211,7 @@ fn run_state_command(
 }
 
 fn read_status(host: &mut Host) -> Result<String, ModuleError> {
+    host.firewall().require_no_stopped_service()?;
     let command = Command {
         environment: vec![("LC_ALL".into(), "C".into())],
         ..Command::new(["ufw", "status", "verbose"])
@@ -220,13 +225,11 @@ fn set_enabled(on: bool, host: &mut Host) -> Result<(), ModuleError> {
     let observe = |host: &mut Host| Ok(state_name(read_status(host)?.contains("Status: active")));
     let build_commands =
         |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
-    host.converge_setting(
-        Setting { kind: "firewall", name: "ufw", field: "state" },
-        &state_name(on),
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
+    let setting = Setting { kind: "firewall", name: "ufw", field: "state" };
+    if host.converge_setting(setting, &state_name(on), observe, build_commands)?.differed {
+        host.firewall().simulate_ufw(UfwEdit::Enable(on))?;
+    }
+    Ok(())
 }
 
 fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
@@ -247,7 +250,11 @@ fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
     let build_commands = |_: &Value| vec![Command::new(["ufw", "logging", logging.word()])];
     let wanted = Value::str(logging.word());
     let setting = Setting { kind: "firewall", name: "ufw", field: "logging" };
-    host.converge_setting(setting, &wanted, observe, build_commands).map(|_| ())
+    if host.converge_simulated_setting(setting, &wanted, observe, build_commands)?.differed {
+        let level = if logging == Logging::On { Logging::Low } else { logging };
+        host.firewall().simulate_ufw(UfwEdit::Logging(level.word()))?;
+    }
+    Ok(())
 }
 
 fn set_default_policy(args: &Args, policy: Policy, host: &mut Host) -> Result<(), ModuleError> {
@@ -275,13 +282,17 @@ fn set_default_policy(args: &Args, policy: Policy, host: &mut Host) -> Result<()
     let build_commands =
         |_: &Value| vec![Command::new(["ufw", "default", policy.word(), direction])];
     let name = format!("ufw {direction}");
-    host.converge_setting(
-        Setting { kind: "firewall", name: &name, field: "default" },
-        &Value::str(policy.word()),
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
+    let setting = Setting { kind: "firewall", name: &name, field: "default" };
+    let wanted = Value::str(policy.word());
+    if host.converge_simulated_setting(setting, &wanted, observe, build_commands)?.differed {
+        let target = match policy {
+            Policy::Allow => "ACCEPT",
+            Policy::Deny => "DROP",
+            Policy::Reject => "REJECT",
+        };
+        host.firewall().simulate_ufw(UfwEdit::Default { key, target })?;
+    }
+    Ok(())
 }
 
 /// Adds, inserts or deletes the task's rule, unless ufw is already in that state.
@@ -306,7 +317,10 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
         insert => insert,
     };
     let insert = match insert {
-        Some(position) if !args.delete && host.is_live() => nearest_position(args, position, host)?,
+        Some(position) if !args.delete => match nearest_position(args, position, host) {
+            Err(ModuleError::Unknown(_)) => None,
+            nearest => nearest?,
+        },
         insert => insert,
     };
     let rule_argv = rule_arguments(&Args { insert, ..args.clone() }, rule);
@@ -314,50 +328,34 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     let wanted = if args.delete { Value::Null } else { present_value.clone() };
     // Detect the rule with a dry run of adding it, since ufw lists rules in a different syntax than
     // it accepts.
-    let mut dry_run_argv = vec!["ufw".to_string(), "--dry-run".into()];
-    dry_run_argv
-        .extend(rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule));
-    let dry_run_command =
-        Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry_run_argv) };
+    let add_argv = rule_arguments(&Args { delete: false, insert: None, ..args.clone() }, rule);
     let name = rule_name(args, rule);
     let observe = |host: &mut Host| {
-        let output = host.query(&dry_run_command)?.require_success("ufw rejected the rule")?;
+        let output = host.firewall().ufw_dry_run(&add_argv)?;
+        let output = if args.name.is_some() {
+            // An earlier task of a plan may install the application's profile.
+            host.require_answer(output, "ufw rejected the rule")?
+        } else {
+            output.require_success("ufw rejected the rule")?
+        };
         let text = output.stdout_text() + &output.stderr_text();
-        // A rule for any address is one rule per address family. The dry run prints the rule file of
-        // each family that lacks it.
-        let is_incomplete = text.contains("### RULES ###") || is_removal_planned(&name, host);
-        let is_present =
-            text.contains("Skipping adding existing rule") && (args.delete || !is_incomplete);
+        let has_any_part = text.contains("Skipping adding existing rule");
+        let is_present = if args.delete {
+            // ufw deletes a rule whatever its comment is.
+            has_any_part || host.firewall().ufw_would_delete(&rule_argv)?
+        } else {
+            // A rule for any address is one rule per address family. The dry run prints the rule
+            // file of each family that lacks it.
+            has_any_part && !text.contains("### RULES ###")
+        };
         Ok(if is_present { present_value.clone() } else { Value::Null })
     };
     let build_commands = |_: &Value| vec![Command::new(rule_command(args, &rule_argv))];
-    host.converge_setting(
-        Setting { kind: "firewall rule", name: &name, field: "state" },
-        &wanted,
-        observe,
-        build_commands,
-    )
-    .map(|_| ())
-}
-
-/// Returns true if the plan deletes all or part of the rule `name`, under any of its names.
-fn is_removal_planned(name: &str, host: &mut Host) -> bool {
-    host.planned_resources(Kind::UfwRule.name()).iter().any(|(key, state)| {
-        let other = key.strip_suffix(" state").unwrap_or(key);
-        matches!(state, Value::Null) && rules_overlap(name, other)
-    })
-}
-
-/// Returns true if two rule names differ only in their comments, or in that one of them has `any`
-/// for all addresses of one family.
-fn rules_overlap(first: &str, second: &str) -> bool {
-    let words = |name| str::split(name, ' ').take_while(|word| *word != "comment");
-    let is_all_addresses = |word| matches!(word, "0.0.0.0/0" | "::/0");
-    words(first).count() == words(second).count()
-        && words(first).zip(words(second)).all(|pair| match pair {
-            ("any", word) | (word, "any") if is_all_addresses(word) => true,
-            (first, second) => first == second,
-        })
+    let setting = Setting { kind: "firewall rule", name: &name, field: "state" };
+    if host.converge_simulated_setting(setting, &wanted, observe, build_commands)?.differed {
+        host.firewall().simulate_ufw(UfwEdit::Rule(&rule_argv))?;
+    }
+    Ok(())
 }
 
 /// Returns the closest position that ufw accepts for the rule, or `None` to append it. ufw numbers

@@ -2,23 +2,12 @@
 
 use super::restore_commands::RollbackStep;
 use crate::command::quoted;
-use crate::firewall::Backend;
+use crate::firewall::{Backend, RULE_LOADING_UNITS};
 use crate::{Command, Host};
 use protocol::change::Change;
 use protocol::model::kind::{Kind, Mechanism};
 use protocol::outcome::ModuleError;
 use std::path::Path;
-
-/// Units that load rules when they start. Their files may no longer match the active rules, so the
-/// kernel's rules are backed up too.
-const RULE_LOADING_UNITS: [(&str, Backend); 6] = [
-    ("nftables", Backend::Nftables),
-    ("iptables", Backend::Iptables),
-    ("ip6tables", Backend::Iptables),
-    ("netfilter-persistent", Backend::Iptables),
-    ("ufw", Backend::Ufw),
-    ("firewalld", Backend::Firewalld),
-];
 
 /// Tables created by iptables contain rules that only iptables can restore.
 const NFT_SAVE: &str = "mkdir -p {folder}/nft && nft list tables | while read -r _ family table; do \
@@ -37,6 +26,7 @@ impl Host {
     ) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
         match Kind::of(&change.kind).mechanism() {
+            // A unit's files may no longer match the active rules, so those are backed up too.
             Mechanism::Systemd | Mechanism::InitScript => Ok(RULE_LOADING_UNITS
                 .iter()
                 .find(|(name, _)| *name == unit)
