@@ -156,6 +156,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 host.perform_change(change, Value::Null, |host| {
                     client.execute_without_transaction(&sql, host)
                 })?;
+                super::mark_dropped("database", &args.name, host);
             }
         }
         State::Rename => {
@@ -185,6 +186,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     host.perform_change(change, Value::Null, |host| {
                         client.execute_without_transaction(&sql, host)
                     })?;
+                    super::mark_dropped("database", &args.name, host);
                     host.set_planned_state("database", &args.target, Value::from_json(old));
                 }
             }

@@ -1,6 +1,6 @@
 //! The `postgresql_membership` module: manages role memberships.
 
-use super::{quote_identifier, quote_literal, revoke_membership_sql};
+use super::{is_dropped, quote_identifier, quote_literal, revoke_membership_sql};
 use crate::arguments;
 use contract::module;
 use host::Host;
@@ -81,21 +81,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
          JOIN pg_catalog.pg_roles m ON m.oid = a.member WHERE m.rolname IN ({}) ORDER BY 1, 2",
         sql_list(&members)
     );
-    let memberships: Vec<(String, String)> = client
+    let mut memberships: Vec<(String, String)> = client
         .query_rows(&query, host)?
         .iter()
         .map(|row| (text(row, "group"), text(row, "member")))
         .collect();
-    let is_member = |group: &str, member: &str, host: &mut Host| match host
-        .planned_state("database membership", &membership_name(group, member))
-    {
-        Some(planned_state) => !matches!(planned_state, Value::Null),
-        None => memberships.iter().any(|(g, m)| g == group && m == member),
-    };
+    memberships.retain(|(group, member)| {
+        !is_dropped("role", group, host) && !is_dropped("role", member, host)
+    });
+    for (name, state) in host.planned_resources("database membership") {
+        memberships.retain(|(group, member)| membership_name(group, member) != name);
+        let granted = state.get("group").zip(state.get("member"));
+        memberships.extend(granted.map(|(group, member)| (group.to_string(), member.to_string())));
+    }
+    let is_member =
+        |group: &str, member: &str| memberships.iter().any(|(g, m)| g == group && m == member);
     let mut changes: Vec<(String, String, bool)> = Vec::new();
     for group in &groups {
         for member in &members {
-            if is_member(group, member, host) == (args.state == State::Absent) {
+            if is_member(group, member) == (args.state == State::Absent) {
                 changes.push((group.clone(), member.clone(), args.state != State::Absent));
             }
         }
@@ -108,7 +112,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .collect();
         for group in unlisted_groups {
             let leaving: Vec<&String> =
-                members.iter().filter(|member| is_member(group, member, host)).collect();
+                members.iter().filter(|member| is_member(group, member)).collect();
             changes
                 .extend(leaving.into_iter().map(|member| (group.clone(), member.clone(), false)));
         }
@@ -131,7 +135,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             "database membership",
             membership_name(group, member),
         );
-        let new_state = if *is_grant { Value::Bool(true) } else { Value::Null };
+        let roles = [("group", Value::str(group)), ("member", Value::str(member))];
+        let new_state = if *is_grant { Value::map(roles) } else { Value::Null };
         host.perform_change(change, new_state, |host| client.execute(&sql, host))?;
         queries.extend(sql);
     }

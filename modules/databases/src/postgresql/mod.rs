@@ -12,7 +12,7 @@ pub mod user;
 
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::value::Map;
+use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 
 protocol::choices! {
@@ -49,6 +49,18 @@ pub struct Login {
 /// The prefix of the error message for a failed login.
 const LOGIN_ERROR_PREFIX: &str = "unable to connect to database: ";
 
+/// The overlay's kind for the databases and roles that a plan drops, even if it creates them again.
+const DROPPED_KIND: &str = "dropped database object";
+
+/// Notes that a plan drops a `database` or `role`. What the server lists for it no longer applies.
+fn mark_dropped(kind: &str, name: &str, host: &mut Host) {
+    host.set_planned_state(DROPPED_KIND, &format!("{kind} {name}"), Value::Bool(true));
+}
+
+fn is_dropped(kind: &str, name: &str, host: &mut Host) -> bool {
+    host.planned_state(DROPPED_KIND, &format!("{kind} {name}")).is_some()
+}
+
 /// A client with a tested login.
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
@@ -83,9 +95,12 @@ impl Login {
         let mut client = self.client(database);
         client.apply_environment(host);
         // The password may contain the placeholder for a value that is known only after apply.
-        let login_output = match host.has_gap(&self.password) {
-            true => Err(ModuleError::Unknown("the login password".into())),
-            false => client.query("SHOW server_version_num;", host),
+        let login_output = if host.has_gap(&self.password) {
+            Err(ModuleError::Unknown("the login password".into()))
+        } else if is_dropped("database", database, host) {
+            Err(ModuleError::Unknown(format!("the database {database} (an earlier task drops it)")))
+        } else {
+            client.query("SHOW server_version_num;", host)
         };
         let output = match login_output {
             Err(ModuleError::Unknown(_)) if host.allows_assumptions() => {

@@ -1,5 +1,7 @@
 //! The `postgresql_privs` module: manages privileges on database objects.
 
+mod planned;
+
 use super::{Client, quote_identifier, quote_literal, quote_role};
 use crate::arguments;
 use contract::module;
@@ -392,7 +394,18 @@ impl PrivilegeTask<'_> {
     fn converge_objects(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let kind = self.args.kind;
         let all_in_schema = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
-        let (names, quoted_names, existing) = self.read_acls(host)?;
+        let (names, quoted_names, mut existing) = self.read_acls(host)?;
+        if kind == Kind::Database
+            && let Some(name) = names.iter().find(|name| super::is_dropped("database", name, host))
+        {
+            let reason = format!("the database {name} (an earlier task drops it)");
+            return Err(ModuleError::Unknown(reason));
+        }
+        // These objects belong to the whole server.
+        let is_shared =
+            matches!(kind, Kind::Database | Kind::Tablespace | Kind::Parameter | Kind::Group);
+        let scope = format!("{} {}", kind.word(), if is_shared { "" } else { &self.args.login_db });
+        planned::apply(&scope, &mut existing, host);
         let without_spaces = |name: &String| name.replace(' ', "");
         if let Some(missing) = self.objects.iter().find(|o| {
             !all_in_schema && !names.iter().any(|n| without_spaces(n) == without_spaces(o))
@@ -427,8 +440,27 @@ impl PrivilegeTask<'_> {
                     Ok(task.compare_acls(&privileges, keys, &existing).1)
                 },
             )?;
+            self.plan_acls(&scope, &privileges, keys, &existing, host);
         }
         Ok(statements)
+    }
+
+    /// Stores the task's ACL entries for the objects `keys`, for a plan's later tasks.
+    fn plan_acls(
+        &self,
+        scope: &str,
+        privileges: &[String],
+        keys: &[String],
+        existing: &BTreeSet<AclEntry>,
+        host: &mut Host,
+    ) {
+        for (key, role) in keys.iter().flat_map(|key| self.roles.iter().map(move |r| (key, r))) {
+            for privilege in privileges {
+                let mut entry = (key.clone(), self.role_name(role), privilege.clone(), true);
+                entry.3 = self.args.grant_option.unwrap_or_else(|| existing.contains(&entry));
+                planned::store(scope, &entry, self.args.state == State::Present, host);
+            }
+        }
     }
 
     /// Compares the ACL entries `existing` with the task, for the objects `keys`. Returns whether a
@@ -476,7 +508,7 @@ impl PrivilegeTask<'_> {
     }
 
     /// Records the change and runs the statements, then fails if `find_differences` still finds a
-    /// difference. Does nothing if this plan already has the same statements.
+    /// difference.
     fn apply_and_verify(
         &self,
         state: State,
@@ -486,9 +518,6 @@ impl PrivilegeTask<'_> {
         find_differences: impl FnOnce(&PrivilegeTask<'_>, &mut Host) -> Result<Vec<String>, ModuleError>,
     ) -> Result<(), ModuleError> {
         let name = format!("{} {}", self.args.login_db, statements.join("; "));
-        if host.planned_state("database privileges", &name).is_some() {
-            return Ok(());
-        }
         let (before, after) = if state == State::Absent {
             (Value::from(differences.to_vec()), Value::Null)
         } else {
@@ -564,7 +593,10 @@ impl PrivilegeTask<'_> {
         let read = |host: &mut Host| {
             Ok::<_, ModuleError>(acl_entries(&self.client.query_rows(&query, host)?))
         };
-        let existing = read(host)?;
+        let mut existing = read(host)?;
+        let (database, owner) = (&self.args.login_db, self.role_name(target));
+        let scope = format!("default {:?}", (database, owner, schema, plural));
+        planned::apply(&scope, &mut existing, host);
         let in_schema =
             schema.map_or(String::new(), |s| format!(" IN SCHEMA {}", quote_identifier(s)));
         let alter = format!("ALTER DEFAULT PRIVILEGES FOR ROLE {}{in_schema}", quote_role(target));
@@ -575,6 +607,14 @@ impl PrivilegeTask<'_> {
             self.apply_and_verify(State::Absent, sql.clone(), &surplus, host, |task, host| {
                 Ok(task.surplus_defaults(privileges, &read(host)?))
             })?;
+            for (objects, role, privilege, is_grantable) in &existing {
+                if self.roles.iter().any(|name| self.role_name(name) == *role) {
+                    let is_grantable = *is_grantable && self.args.grant_option == Some(true);
+                    let entry = (objects.clone(), role.clone(), privilege.clone(), is_grantable);
+                    planned::store(&scope, &entry, privileges.contains(privilege), host);
+                }
+            }
+            planned::apply(&scope, &mut existing, host);
         }
         let keys = [plural.to_string()];
         let ((grant, _), differences) = self.compare_acls(privileges, &keys, &existing);
@@ -598,6 +638,7 @@ impl PrivilegeTask<'_> {
             host,
             |task, host| Ok(task.compare_acls(privileges, &keys, &read(host)?).1),
         )?;
+        self.plan_acls(&scope, privileges, &keys, &existing, host);
         Ok(sql)
     }
 

@@ -123,6 +123,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     }),
                 }
             })?;
+            super::mark_dropped("role", &args.name, host);
             queries.push(sql);
             if let Some(why) = drop_error {
                 host.discard_last_change();
