@@ -148,6 +148,22 @@ impl Files<'_> {
         content.map_err(|e| io_failure("read", path, &e))
     }
 
+    /// Returns true if earlier tasks of a plan write or remove a file, so that a program which reads
+    /// the real file gives an outdated answer.
+    ///
+    /// # Errors
+    /// Fails if the path cannot be resolved.
+    #[doc(hidden)]
+    pub fn is_replaced_in_plan(&mut self, path: &Path) -> Result<bool, ModuleError> {
+        let resolved = self.resolve(path, true)?;
+        Ok(!self.host.live
+            && match self.host.overlay.lookup(&resolved) {
+                OverlayEntry::Present(node) => !matches!(node.kind, NodeKind::Kept),
+                OverlayEntry::Missing => resolved.exists(),
+                OverlayEntry::Untracked => false,
+            })
+    }
+
     /// Returns the plan's overlay entry for a resolved path.
     fn planned_node_kind(&self, resolved: &Path) -> Option<&NodeKind> {
         match self.host.overlay.lookup(resolved) {

@@ -69,7 +69,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let entry = build_entry(args)?;
         msg = format!("{} is {}", entry.trim_start_matches("default:"), args.state.word());
         let option = if args.state == State::Present { "-m" } else { "-x" };
-        if is_planned || would_change(args, host, option, &entry)? {
+        // `setfacl` cannot see the entry that an earlier task of the plan sets or removes.
+        let (subject, wanted) = match entry.rsplit_once(':') {
+            Some((subject, _)) if args.state == State::Present => (subject, Value::str(&entry)),
+            _ => (entry.as_str(), Value::Null),
+        };
+        let key = format!("{subject} of {}", args.path.display());
+        let is_undone = host.planned_state("acl", &key).is_some_and(|planned| planned != wanted);
+        if is_planned || would_change(args, host, option, &entry)? || is_undone {
+            host.set_planned_state("acl", &key, wanted);
             if entry.starts_with("default:") || entry.starts_with("d:") {
                 host.files().plan_default_acl(&args.path)?;
             }

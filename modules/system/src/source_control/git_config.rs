@@ -55,6 +55,26 @@ module! {
     ],
 }
 
+/// Returns the content of the task's configuration file, if an earlier task of a plan replaces or
+/// removes it.
+fn planned_content(
+    args: &Args,
+    scope: Scope,
+    host: &mut Host,
+) -> Result<Option<Vec<u8>>, ModuleError> {
+    let file = match (scope, &args.file, &args.repo) {
+        _ if host.is_live() => return Ok(None),
+        (Scope::File, Some(file), _) => file.clone(),
+        (Scope::Local, _, Some(repo)) => repo.join(".git/config"),
+        (Scope::Global, ..) => host.expand_home("~/.gitconfig"),
+        _ => PathBuf::from("/etc/gitconfig"),
+    };
+    if !host.files().is_replaced_in_plan(&file)? {
+        return Ok(None);
+    }
+    Ok(Some(host.files().read(&file)?.unwrap_or_default()))
+}
+
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let scope = args.scope.unwrap_or(Scope::System);
     for (applies, is_set, message) in [
@@ -105,7 +125,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ..Command::new(base_argv().into_iter().chain(extra_args.iter().map(|w| w.to_string())))
     };
     let observe = |host: &mut Host| {
-        let output = host.query(&command(&["-z", "--get-all", &args.name]))?;
+        let query = match planned_content(args, scope, host)? {
+            Some(content) => Command {
+                stdin: Some(content),
+                ..Command::new(["git", "config", "--file", "-", "-z", "--get-all", &args.name])
+            },
+            None => command(&["-z", "--get-all", &args.name]),
+        };
+        let output = host.query(&query)?;
         match output.code {
             // Split on NUL, because a value may contain newlines.
             0 => Ok(Value::list(output.stdout_text().split_terminator('\0').map(Value::str))),

@@ -7,10 +7,14 @@ use crate::overlay::creators::HostObject;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
+use protocol::unstable::name_service::{self, Key};
 use protocol::value::Value;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 const KIND: &str = "crontab";
+/// Where the implementations of cron keep the users' crontabs.
+const SPOOL_DIRECTORIES: [&str; 3] =
+    ["/var/spool/cron/crontabs", "/var/spool/cron/tabs", "/var/spool/cron"];
 
 /// Identifies a crontab.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +51,9 @@ impl Host {
                 {
                     return Ok(text.to_string());
                 }
+                if let Some(file) = self.replaced_spool_file(user.as_deref()) {
+                    return Ok(without_header(&self.read_crontab(&Crontab::File(file))?));
+                }
                 match self.query(&Crontab::command(user.as_deref(), "-l")) {
                     Ok(output) if output.success() => {
                         Ok(without_header(&encoding::decode_lossless(&output.stdout)))
@@ -59,6 +66,18 @@ impl Host {
                 }
             }
         }
+    }
+
+    /// Returns the file behind a user's crontab, if an earlier task of a plan writes or removes it.
+    fn replaced_spool_file(&mut self, user: Option<&str>) -> Option<PathBuf> {
+        if self.is_live() {
+            return None;
+        }
+        let own_name = || name_service::user(Key::Id(rustix::process::geteuid().as_raw()));
+        let user = user.map(str::to_owned).or_else(|| Some(own_name()?.name))?;
+        // Only root can look into these directories, or change them.
+        let mut files = SPOOL_DIRECTORIES.iter().map(|directory| Path::new(directory).join(&user));
+        files.find(|file| self.files().is_replaced_in_plan(file).unwrap_or(false))
     }
 
     /// Sets a crontab's content to `text`, encoded with `encoding::restored`. A cron file is
