@@ -5,6 +5,7 @@
 mod debian;
 mod dnf;
 mod firewalls;
+mod rebuilds;
 
 use serde_json::{Value, json};
 use tests::{Hosts, Program};
