@@ -171,6 +171,7 @@ impl Accounts<'_> {
         argv.push(name.to_string());
         self.run_account_tool(argv, None, &format!("cannot remove the group {name}"))?;
         if !self.host.is_live() {
+            self.predict_memberships_removed(name)?;
             self.host.overlay().set_state(GROUP, name, Value::Null);
         } else if self.group_named(name, true)?.is_some() {
             return Err(did_not_converge("group", name, &["state".into()]));

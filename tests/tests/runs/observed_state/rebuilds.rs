@@ -160,6 +160,24 @@ fn programs_that_read_replaced_files_are_planned() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_removed_account_takes_its_home_and_memberships_along() {
+    let hosts = Hosts::for_test(1, PACKAGES);
+    hosts.sh(0, "groupadd shop; useradd -G shop ann; useradd -m bob; printf a >/home/bob/notes");
+    apply_strictly(
+        &hosts,
+        "
+- user: {name: bob, state: absent, remove: true}
+- user: {name: bob}
+- copy: {dest: /home/bob/notes, content: a}
+- group: {name: shop, state: absent}
+- group: {name: shop}
+- user: {name: ann, groups: [shop], append: true, create_home: false}",
+    );
+    assert_eq!(hosts.sh(0, "id -Gn ann; cat /home/bob/notes"), "ann shop\na");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn postgresql_is_planned_after_drops_and_revocations() {
     let hosts = Hosts::for_test(1, PACKAGES);
     let sql = |database: &str, sql: &str| {

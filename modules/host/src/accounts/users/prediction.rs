@@ -2,7 +2,7 @@
 
 use super::differences::expiry_in_days;
 use super::{DesiredUser, User, without_lock_prefix};
-use crate::accounts::{Accounts, PasswdEntry, ShadowEntry, USER};
+use crate::accounts::{Accounts, GroupEntry, PasswdEntry, ShadowEntry, USER};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
@@ -44,6 +44,24 @@ impl Accounts<'_> {
             warn,
             ..ShadowEntry::default()
         })
+    }
+
+    /// Takes a group that the plan removes out of the groups of all its members.
+    pub(in crate::accounts) fn predict_memberships_removed(
+        &mut self,
+        group: &str,
+    ) -> Result<(), ModuleError> {
+        let groups = self.host.local_accounts::<GroupEntry>()?.into_iter();
+        let members = groups.filter(|entry| entry.name == group).flat_map(|entry| entry.members);
+        let planned = self.host.planned_resources(USER).into_iter().map(|(name, _)| name);
+        for name in members.chain(planned) {
+            let is_member = |user: &User| user.groups.iter().any(|other| other == group);
+            let Some(mut user) = self.user(&name)?.filter(is_member) else { continue };
+            user.groups.retain(|other| other != group);
+            let state = to_overlay_state(&user, &self.primary_group_of(&user));
+            self.host.overlay().set_state(USER, &name, state);
+        }
+        Ok(())
     }
 
     /// Predicts the user's state after `desired` is applied, stores that state in the overlay, and

@@ -58,6 +58,10 @@ impl Accounts<'_> {
         if !self.host.is_live() {
             self.host.overlay().set_state(USER, name, Value::Null);
             self.predict_own_group_removed(name, &primary_group)?;
+            if remove_home && !keeps_home && owner.is_some() {
+                let resolved = self.host.files().resolve_symlinks(&home)?;
+                self.host.overlay().remove(&resolved);
+            }
         } else if self.user_named(name, true)?.is_some() {
             return Err(did_not_converge("user", name, &["state".into()]));
         } else if remove_home && !keeps_home && self.host.files().stat(&home)?.is_some() {
