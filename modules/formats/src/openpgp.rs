@@ -1,6 +1,7 @@
 //! Parses OpenPGP public keys (RFC 4880, RFC 9580) far enough to compute fingerprints, so that
 //! hosts do not need gpg.
 
+use crate::key_id::abbreviates;
 use base64::Engine;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
@@ -25,16 +26,6 @@ impl Key {
         let id = normalise_key_id(id);
         std::iter::once(&self.fingerprint).chain(&self.subkeys).any(|key| abbreviates(&id, key))
     }
-}
-
-/// Returns true if the normalised `id` is `longer`, or a key ID of at least eight digits for it.
-pub fn abbreviates(id: &str, longer: &str) -> bool {
-    // The ID of a version 4 key is the end of its fingerprint. Later versions have 64 digits, and
-    // use the first 16 (RFC 9580, 5.5.4).
-    let leading_id = longer.get(..16).filter(|_| longer.len() == 64);
-    id.len() >= 8
-        && (longer.ends_with(id)
-            || leading_id.is_some_and(|leading| leading.starts_with(id) || leading.ends_with(id)))
 }
 
 /// Normalises a key ID: converts it to uppercase and removes whitespace and the `0x` prefix.

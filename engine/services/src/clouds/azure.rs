@@ -12,7 +12,7 @@ use super::oauth;
 use crate::{Api, Environment, Failure, Result, percent_encode};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use formats::ini;
+use formats::python_ini;
 use host::clients::http::{self, Request};
 use ring::digest;
 use serde_json::{Value as Json, json};
@@ -400,7 +400,7 @@ fn read_credentials_file(
 ) -> HashMap<&'static str, String> {
     let text = std::fs::read_to_string(environment.expand_path("~/.azure/credentials"))
         .unwrap_or_default();
-    let mut values = ini::parse_python_dialect(text.trim_start_matches('\u{feff}'), &[]);
+    let mut values = python_ini::parse(text.trim_start_matches('\u{feff}'), &[]);
     let fields = AUTH_OPTIONS.iter().map(|(field, _)| *field);
     fields
         .filter_map(|field| Some((field, values.remove(&(profile.to_owned(), field.to_owned()))?)))

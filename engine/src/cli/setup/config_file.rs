@@ -1,7 +1,7 @@
 //! Finds and parses `ansible.cfg`. Ignoring a file always produces a warning, because without its
 //! settings a run may select different hosts or none.
 
-use formats::ini;
+use formats::python_ini;
 use language::diagnostic::Diagnostic;
 use language::files::inputs;
 use language::files::trust::is_world_writable;
@@ -104,7 +104,7 @@ fn warn_once(warning: Diagnostic) {
 
 /// Parses INI text into values by section and key.
 fn parse(text: &str) -> HashMap<(String, String), String> {
-    let mut values = ini::parse_python_dialect(text, &[';']);
+    let mut values = python_ini::parse(text, &[';']);
     for value in values.values_mut() {
         *value = unquote(value.trim()).to_owned();
     }

@@ -1,7 +1,7 @@
 //! The `supervisorctl` module: manages programs that supervisord runs.
 
 use contract::{arguments, module};
-use formats::ini;
+use formats::python_ini;
 use host::overlay::creators::HostObject;
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -178,7 +178,7 @@ fn resolve_server_url(args: &Args, host: &mut Host) -> Result<Option<String>, Mo
 
 /// Returns `serverurl` from the section `[supervisorctl]` of a configuration's text.
 fn parse_server_url(text: &str) -> Option<String> {
-    ini::parse_python_dialect(text, &[';', '#'])
+    python_ini::parse(text, &[';', '#'])
         .remove(&("supervisorctl".to_owned(), "serverurl".to_owned()))
 }
 

@@ -1,7 +1,8 @@
 //! The `rpm_key` module: manages signing keys in the rpm database.
 
 use contract::{arguments, module};
-use formats::openpgp::{abbreviates, normalise_key_id, parse_keyring};
+use formats::key_id::abbreviates;
+use formats::openpgp::{normalise_key_id, parse_keyring};
 use host::processes::environment::PrivateDirectory;
 use host::system::settings::Setting;
 use host::{Command, Host};
