@@ -36,6 +36,9 @@ const GIT_QUERIES: [&[u8]; 3] = [b"describe", b"diff", b"status"];
 /// The kernel reads this much of a script to find its interpreter.
 const MAX_SHEBANG_BYTES: u64 = 256;
 const FCHMODAT2: i64 = 452;
+/// The calls that Linux has added since 6.4, or will add. They have the same numbers on all processors.
+const RECENT_CALLS: std::ops::Range<i64> = 451..512;
+const GET_AUXV: c_int = 0x4155_5856;
 
 /// What happens to a system call that does not hinder the command.
 pub(super) enum Verdict {
@@ -168,6 +171,7 @@ impl Policy {
             SYS_prctl if (a as c_int, b as c_int) == (PR_CAP_AMBIENT, PR_CAP_AMBIENT_IS_SET) => {
                 Ok(Verdict::Continue)
             }
+            SYS_prctl if a as c_int == GET_AUXV => self.write_auxiliary_vector(tracee, b, c),
             SYS_connect => self.connect(tracee, b, c),
             // The command has a session of its own, so its process groups contain nothing else.
             SYS_kill if a as pid_t == 0 => Ok(Verdict::Continue),
@@ -190,6 +194,7 @@ impl Policy {
             }
             // These cannot be checked. Programs fall back to older calls, as on an older kernel.
             SYS_clone3 | SYS_openat2 | SYS_pidfd_open | SYS_io_uring_setup => fail(ENOSYS),
+            _ if RECENT_CALLS.contains(&number) => fail(ENOSYS),
             _ => {
                 Err(describe_call(number).map_or(Hindrance::SystemCall(number), Hindrance::Action))
             }
@@ -388,6 +393,25 @@ impl Policy {
                 }
             }
         }
+    }
+
+    /// Answers `PR_GET_AUXV`. The kernel's copy would reveal the vDSO, and with it the real clock.
+    fn write_auxiliary_vector(
+        &self,
+        tracee: Tracee,
+        address: u64,
+        max_bytes: u64,
+    ) -> Result<Verdict, Hindrance> {
+        let bytes = std::fs::read(tracee.entry("auxv")).or(Err(Hindrance::Opaque))?;
+        let mut words: Vec<u64> =
+            bytes.as_chunks().0.iter().map(|word| u64::from_ne_bytes(*word)).collect();
+        if !self.clock_offset.is_zero() {
+            let keys = words.iter_mut().step_by(2);
+            keys.filter(|key| **key == AT_SYSINFO_EHDR).for_each(|key| *key = AT_IGNORE);
+        }
+        words.truncate(max_bytes as usize / size_of::<u64>());
+        tracee.write(address, &words).or(Err(Hindrance::Opaque))?;
+        Ok(Verdict::Return(bytes.len() as i64))
     }
 
     fn now(&self) -> Duration {

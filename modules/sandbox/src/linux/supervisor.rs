@@ -146,7 +146,10 @@ fn restrict(command: &mut Command, options: &Options) -> io::Result<()> {
 /// `scratch`. Returns `None` if the kernel lacks Landlock.
 fn ruleset(top_level: &[PathBuf], scratch: Option<&Path>) -> Result<Option<OwnedFd>, RulesetError> {
     let handled = AccessFs::from_write(ABI::V3) | AccessFs::ReadFile;
-    let mut ruleset = Ruleset::default().handle_access(handled)?.scope(Scope::Signal)?.create()?;
+    let unscoped = || Ruleset::default().handle_access(handled);
+    // RHEL 9 announces scopes but rejects them. The tracer refuses signals on every kernel.
+    let mut ruleset =
+        unscoped()?.scope(Scope::Signal)?.create().or_else(|_| unscoped()?.create())?;
     let directories = top_level.iter().filter(|path| !path.ends_with("dev") && !path.is_symlink());
     let devices = HARMLESS_DEVICES.into_iter().chain(["/dev/shm"]).map(Path::new);
     for path in directories.map(PathBuf::as_path).chain(devices) {
