@@ -1,5 +1,6 @@
 //! Compares a saved plan with the current state. Only values that were unknown may differ.
 
+mod decision;
 mod difference;
 mod guard;
 mod loader;

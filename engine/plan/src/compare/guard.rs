@@ -1,5 +1,6 @@
 //! Enforces a reviewed plan during a run: looks up what each task may do, and records deviations.
 
+use super::decision::{self, Entry, Impact, UnlistedChange};
 use super::difference::{self, Difference};
 use super::loader::Vintage;
 use super::stand_ins::{IncludedTasks, UnknownHosts};
@@ -368,32 +369,23 @@ impl Guard {
         let loaded = changes.iter().map(|change| Vintage::Current.load_change(change));
         // This stands for a dry run that failed. The real changes follow.
         let loaded: Vec<_> = loaded.filter(|change| change.resource.kind() != Kind::Task).collect();
-        // Nobody can tell what a command or an external module destroys.
-        let runs_program = loaded
-            .iter()
-            .any(|change| change.action == Action::Run || change.resource.kind() == Kind::Other);
-        let is_unlisted_task =
-            enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host);
-        let is_listed_as_skipped =
-            || self.planned_actions(task, self.key_of(task), host).any(|action| action.is_skipped);
-        let is_granted = match call {
-            CallStatus::Granted(grant) if grant >= Grant::DeclaredState => true,
-            _ if is_unlisted_task => !runs_program,
-            CallStatus::Granted(Grant::IfReached) => {
-                !runs_program || is_listed_as_skipped() || state.has_used_allowance
-            }
-            // The plan did not reach a handler that only an unlisted change notifies.
-            CallStatus::Granted(_) => task.handler && state.has_used_allowance,
-            CallStatus::Differs => false,
-            CallStatus::NotRecorded => {
-                task.handler && state.has_used_allowance && review.calls().highest_grant().is_none()
+        let impact_of = |change: &PlannedChange| {
+            if change.action == Action::Run || is_external(task, &change.kind) {
+                review.impact_of(change).max(Impact::RunsProgram)
+            } else {
+                review.impact_of(change)
             }
         };
-        if self.is_strict
-            || !is_granted
-            || changes.iter().any(|change| review.is_unlisted_destruction(change))
-            || loaded.iter().any(|change| review.is_downgrade(change))
-        {
+        let real_changes = changes.iter().filter(|change| Kind::of(&change.kind) != Kind::Task);
+        let unlisted = UnlistedChange {
+            entry: self.entry_of(task, host, state, &review),
+            call,
+            impact: real_changes.map(impact_of).max().unwrap_or(Impact::Converges),
+            follows_unlisted_change: state.has_used_allowance,
+            is_strict: self.is_strict,
+        };
+        if !decision::is_allowed(unlisted) {
+            tracing::debug!(host, ?unlisted, "the plan does not allow unlisted changes");
             return false;
         }
         tracing::debug!(host, changes = changes.len(), "the plan allows unlisted changes");
@@ -405,6 +397,24 @@ impl Guard {
             change: difference::describe(change),
         }));
         true
+    }
+
+    fn entry_of(
+        &self,
+        task: &TaskInfo,
+        host: &str,
+        state: &HostState,
+        review: &TaskReview,
+    ) -> Entry {
+        if enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host) {
+            Entry::Unlisted
+        } else if self.planned_actions(task, self.key_of(task), host).any(|it| it.is_skipped) {
+            Entry::SkippedProgram
+        } else if task.handler {
+            Entry::Handler { has_calls: review.calls().highest_grant().is_some() }
+        } else {
+            Entry::Task
+        }
     }
 
     /// Removes the reviewed changes from `found`, and returns how the others differ from the plan.
@@ -470,7 +480,7 @@ impl Guard {
         let was_approved = lock(&self.hosts)
             .get_mut(host)
             .is_some_and(|state| state.approved_tasks.remove(&task.id));
-        if was_approved || !result.changes.iter().any(|it| Kind::of(&it.kind) == Kind::Other) {
+        if was_approved || !result.changes.iter().any(|it| is_external(task, &it.kind)) {
             return;
         }
         let review = self.task_review(task, host);
@@ -563,6 +573,13 @@ impl Guard {
             state.completed_handler_runs.extend(this_run.map(|(index, _)| remaining_runs[index].0));
         }
     }
+}
+
+/// Returns true if a change of this kind comes from a module that is not built in. Such a change has
+/// the module's name as its kind, which may also be the name of a built-in kind.
+fn is_external(task: &TaskInfo, kind: &str) -> bool {
+    Kind::of(kind) == Kind::Other
+        || !playbook::controller_actions::is_built_in(playbook::short_name(&task.module))
 }
 
 /// Returns the path prefix of the outermost of these includes that contains a task.

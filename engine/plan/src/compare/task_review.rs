@@ -1,5 +1,6 @@
 //! What a reviewed plan permits one task to do on one host.
 
+use super::decision::Impact;
 use super::difference::{self, Difference};
 use super::loader::{Vintage, load_unreported};
 use crate::calls::TaskCalls;
@@ -81,14 +82,19 @@ impl TaskReview {
         &self.calls
     }
 
-    /// Returns true if a change destroys a resource in a way that the plan does not show.
-    pub(super) fn is_unlisted_destruction(&self, change: &PlannedChange) -> bool {
-        destruction_of(change)
-            .is_some_and(|(resource, how)| self.destructions.get(&resource) != Some(&how))
+    /// Returns how far an unlisted change goes beyond the destructions that the plan shows.
+    pub(super) fn impact_of(&self, change: &PlannedChange) -> Impact {
+        let unlisted = destruction_of(change)
+            .filter(|(resource, how)| self.destructions.get(resource) != Some(how));
+        match unlisted {
+            Some(_) => Impact::Destroys,
+            None if self.is_downgrade(&Vintage::Current.load_change(change)) => Impact::Destroys,
+            None => Impact::Converges,
+        }
     }
 
     /// Returns true if a package gets an older version than it has, or than the plan promises.
-    pub(super) fn is_downgrade(&self, change: &ResourceChange) -> bool {
+    fn is_downgrade(&self, change: &ResourceChange) -> bool {
         let Some(version) = change.attribute("version").filter(|_| change.installs_package())
         else {
             return false;

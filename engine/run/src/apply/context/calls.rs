@@ -11,6 +11,7 @@ use language::diagnostic::Kind as ErrorKind;
 use language::unstable::url_passwords;
 use plan::calls::{Call, CallLog, Caller, Doubt, Grant};
 use plan::event::{Changed, Status};
+use playbook::controller_actions::is_built_in;
 use playbook::library::originals::{BuiltinCall, Choice};
 use playbook::{controller_actions, short_name};
 use protocol::change::{Action, Change};
@@ -221,8 +222,10 @@ impl TaskContext<'_> {
                 .chain([self.host])
                 .for_each(|machine| log.doubts.mark_machine(machine, doubt));
         };
-        let disturbs = (has_unlisted_effects(outcome) || !outcome.unreported.is_empty())
-            && !self.is_observed(outcome);
+        let has_run_program = (self.runs_program() || has_original) && !outcome.changes.is_empty();
+        let disturbs =
+            (has_run_program || has_unlisted_effects(outcome) || !outcome.unreported.is_empty())
+                && !self.is_observed(outcome);
         // One item may affect the next, and a newer version may need other upgrades.
         if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(has_open_version)) {
             mark_disturbed();
@@ -256,10 +259,6 @@ impl TaskContext<'_> {
             mark_disturbed();
         }
     }
-}
-
-fn is_built_in(module: &str) -> bool {
-    modules::registry::find(module).is_some() || controller_actions::find(module).is_some()
 }
 
 /// Returns true for a package whose exact version is known only after apply.

@@ -1,0 +1,113 @@
+//! Decides whether an apply may make a change that its plan does not list.
+
+use super::CallStatus;
+use crate::calls::Grant;
+
+/// The most that the unlisted changes of a task do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Impact {
+    /// They create or update resources.
+    Converges,
+    /// They remove resources that the plan lists as possible removals.
+    RemovesListed,
+    /// They run a command or an external module. Nobody can tell what that destroys.
+    RunsProgram,
+    /// They remove, replace or downgrade something in a way that the plan does not show.
+    Destroys,
+}
+
+/// What a plan has for a task, apart from its changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Entry {
+    /// An ordinary task.
+    Task,
+    /// A program that the plan lists as skipped.
+    SkippedProgram,
+    /// A task in an include whose tasks the plan cannot list.
+    Unlisted,
+    /// A handler, which has no calls if the plan did not reach it.
+    Handler { has_calls: bool },
+}
+
+/// Everything that the decision depends on.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct UnlistedChange {
+    pub(super) entry: Entry,
+    pub(super) call: CallStatus,
+    pub(super) impact: Impact,
+    /// True if the host has already made an unlisted change, to which later tasks may react.
+    pub(super) follows_unlisted_change: bool,
+    pub(super) is_strict: bool,
+}
+
+/// Returns true if the change may be made.
+pub(super) fn is_allowed(change: UnlistedChange) -> bool {
+    use CallStatus::{Differs, Granted, NotRecorded};
+    let UnlistedChange { entry, call, impact, follows_unlisted_change, is_strict } = change;
+    match (impact, call, entry) {
+        (Impact::Destroys, ..) => false,
+        (Impact::RemovesListed, Granted(_) | NotRecorded, _) => true,
+        _ if is_strict => false,
+        (_, Granted(grant), _) if grant >= Grant::DeclaredState => true,
+        (_, _, Entry::Unlisted) => impact != Impact::RunsProgram,
+        (_, Differs, _) => false,
+        (Impact::Converges, Granted(Grant::IfReached), _)
+        | (_, Granted(Grant::IfReached), Entry::SkippedProgram) => true,
+        (_, Granted(Grant::IfReached), _)
+        | (_, Granted(_), Entry::Handler { .. })
+        | (_, NotRecorded, Entry::Handler { has_calls: false }) => follows_unlisted_change,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CallStatus::{Differs, Granted, NotRecorded};
+    use super::Entry::{Handler, SkippedProgram, Task, Unlisted};
+    use super::Grant::{Arguments, DeclaredState, IfReached, ListedChanges};
+    use super::Impact::{Converges, Destroys, RemovesListed, RunsProgram};
+    use super::{UnlistedChange, is_allowed};
+
+    #[test]
+    fn unlisted_changes() {
+        // Allowed: at first, after another unlisted change, and even then with `--strict`.
+        const NEVER: [bool; 3] = [false, false, false];
+        const AS_A_CONSEQUENCE: [bool; 3] = [false, true, false];
+        const UNLESS_STRICT: [bool; 3] = [true, true, false];
+        const ALWAYS: [bool; 3] = [true, true, true];
+        let (reached, unreached) = (Handler { has_calls: true }, Handler { has_calls: false });
+        for (entry, call, impact, expected) in [
+            (Task, NotRecorded, Converges, NEVER),
+            (Task, Differs, Converges, NEVER),
+            (Task, Granted(ListedChanges), Converges, NEVER),
+            (Task, Granted(DeclaredState), Converges, UNLESS_STRICT),
+            (Task, Granted(DeclaredState), RunsProgram, UNLESS_STRICT),
+            (Task, Granted(DeclaredState), Destroys, NEVER),
+            (Task, Granted(Arguments), Destroys, NEVER),
+            (Task, Granted(DeclaredState), RemovesListed, ALWAYS),
+            (Task, NotRecorded, RemovesListed, ALWAYS),
+            (Task, Differs, RemovesListed, NEVER),
+            (Task, Granted(IfReached), Converges, UNLESS_STRICT),
+            (Task, Granted(IfReached), RunsProgram, AS_A_CONSEQUENCE),
+            (SkippedProgram, Granted(IfReached), RunsProgram, UNLESS_STRICT),
+            (SkippedProgram, NotRecorded, RunsProgram, NEVER),
+            (Unlisted, NotRecorded, Converges, UNLESS_STRICT),
+            (Unlisted, NotRecorded, RunsProgram, NEVER),
+            (Unlisted, NotRecorded, Destroys, NEVER),
+            (unreached, NotRecorded, RunsProgram, AS_A_CONSEQUENCE),
+            (unreached, NotRecorded, Destroys, NEVER),
+            (reached, Granted(ListedChanges), RunsProgram, AS_A_CONSEQUENCE),
+            (reached, NotRecorded, RunsProgram, NEVER),
+            (reached, Differs, Converges, NEVER),
+        ] {
+            let found = [(false, false), (true, false), (true, true)].map(
+                |(follows_unlisted_change, is_strict)| {
+                    let change =
+                        UnlistedChange { entry, call, impact, follows_unlisted_change, is_strict };
+                    is_allowed(change)
+                },
+            );
+            assert_eq!(found, expected, "{entry:?}, {call:?}, {impact:?}");
+        }
+    }
+}
