@@ -26,6 +26,11 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub names_delegates: bool,
+    /// False for plans of releases that took more for granted: an HTTP answer after a change, a host's
+    /// file after a command, and the removal of what a script may create.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uses_footprints: bool,
     /// True if the plan was made with `--observe`.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]

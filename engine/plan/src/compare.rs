@@ -147,23 +147,25 @@ pub struct Comparison {
 impl Comparison {
     /// Returns the differences between the saved and the new plan of a host.
     pub fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
-        self.deviations_with_calls((saved, None), (new, &CallIndex::default()), host)
+        self.deviations_with_calls((saved, None), (new, &CallIndex::default()), host, true)
     }
 
     /// Like `deviations`, and also compares the plans' calls if the saved one records them.
+    /// `uses_footprints` is the saved plan's annotation.
     #[doc(hidden)]
     pub fn deviations_with_calls(
         self,
         (saved, saved_calls): (&Plan, Option<&CallIndex>),
         (new, new_calls): (&Plan, &CallIndex),
         host: &str,
+        uses_footprints: bool,
     ) -> Vec<Deviation> {
         let Comparison { resumes, compares_text, is_legacy } = self;
         let rules = Rules {
             requires_all_changes: !resumes,
             checks_displayed_text: compares_text,
             is_partly_known: false,
-            defers_unknown_values: is_legacy || saved_calls.is_none() && has_unread_file(new, host),
+            defers_unknown_values: is_legacy || !uses_footprints,
             vintage: Vintage::of(!is_legacy, saved_calls.is_some()),
         };
         let mut deviations = compare_host(saved, new, host, rules);
@@ -191,16 +193,6 @@ impl Comparison {
         }
         deviations
     }
-}
-
-/// Returns true if a plan leaves reading a file to the apply. Earlier releases used its present
-/// content, even after a command.
-fn has_unread_file(plan: &Plan, host: &str) -> bool {
-    let tasks = plan.plays.iter().flat_map(|play| &play.tasks);
-    let reads = tasks.filter(|task| playbook::short_name(&task.module) == "slurp");
-    reads
-        .filter_map(|task| task.hosts.get(host))
-        .any(|row| row.status == crate::event::Status::Unknown)
 }
 
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the
@@ -233,9 +225,13 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
     }
     for pair in pairs {
         let Pair { expected, found, is_partly_known } = pair;
-        let rules = Rules { is_partly_known, ..rules };
         allows_unplanned_tasks |= expected.is_some_and(|(task, row)| is_unknown_include(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
+        // Earlier releases listed the handlers of possible removals. If a real change that notifies
+        // a handler is missing, that is a deviation of its own.
+        let requires_all_changes =
+            rules.requires_all_changes && !(rules.defers_unknown_values && task.handler);
+        let rules = Rules { is_partly_known, requires_all_changes, ..rules };
         if let Some(((planned, _), (current, _))) =
             expected.zip(found).filter(|_| rules.checks_displayed_text)
         {

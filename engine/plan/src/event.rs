@@ -399,6 +399,9 @@ pub enum Notice {
     /// In a plan: a program is skipped because of a result that an earlier step may change.
     #[doc(hidden)]
     SkippedProgram { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
+    /// In a plan: the target of a removal is missing, but an earlier step may create it.
+    #[doc(hidden)]
+    PossibleRemoval { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
 }
 
 /// Receives the events of a run, from all threads.

@@ -140,6 +140,11 @@ impl Observer for Recorder {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, true);
                 lock(&self.0).unreported.add(host, UnreportedAction { is_skipped: true, ..action });
             }
+            Notice::PossibleRemoval { task, host, delegate, change } => {
+                let action = UnreportedAction::of(task, delegate.as_deref(), change, false);
+                let action = UnreportedAction { is_possible_removal: true, ..action };
+                lock(&self.0).unreported.add(host, action);
+            }
             _ => {}
         }
     }

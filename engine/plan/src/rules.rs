@@ -152,7 +152,8 @@ pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -
         }
     }
     // These are not pending changes, but they do run.
-    for Unreported { action, hosts } in unreported.iter().filter(|_| class == ChangeClass::Run) {
+    let programs = unreported.iter().filter(|entry| !entry.action.is_possible_removal);
+    for Unreported { action, hosts } in programs.filter(|_| class == ChangeClass::Run) {
         let violation = format!("run {} {}", action.kind, shorten_name(&action.name));
         violations
             .entry(violation)

@@ -1,7 +1,7 @@
 //! Actions that tasks perform without reporting a change, mostly commands with
 //! `changed_when: false`. They are not pending changes, so a plan does not count them. They do run,
 //! so a reviewer sees them, and the apply may not run any others. The same holds for the commands
-//! that a plan only expects to be skipped.
+//! that a plan only expects to be skipped, and for the removals whose targets it expects to be missing.
 
 use crate::event::TaskInfo;
 use indexmap::IndexMap;
@@ -35,6 +35,10 @@ pub struct UnreportedAction {
     #[doc(hidden)]
     #[serde(default, rename = "skipped", skip_serializing_if = "std::ops::Not::not")]
     pub is_skipped: bool,
+    /// True if the task removes this resource, which is missing unless an earlier step creates it.
+    #[doc(hidden)]
+    #[serde(default, rename = "possible_removal", skip_serializing_if = "std::ops::Not::not")]
+    pub is_possible_removal: bool,
 }
 
 impl UnreportedAction {
@@ -55,6 +59,7 @@ impl UnreportedAction {
             delegate: delegate.map(str::to_owned),
             is_handler: task.handler,
             is_skipped: false,
+            is_possible_removal: false,
         }
     }
 }

@@ -205,6 +205,7 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     let planned: HashSet<&str> = plan.hosts().into_iter().chain(plan.delegates()).collect();
     let mut annotations = Annotations::default();
     annotations.names_delegates = true;
+    annotations.uses_footprints = true;
     annotations.is_observed = session.observes();
     annotations.ansible_core = language::unstable::core_version::description();
     annotations.calls = session.take_calls();

@@ -347,7 +347,12 @@ pub(super) fn validate(
     let new_calls = CallIndex::new(session.take_calls().unwrap_or_default());
     let find_deviations = |host| {
         let saved = (&saved_plan, saved_calls.as_ref());
-        comparison.deviations_with_calls(saved, (&plan, &new_calls), host)
+        comparison.deviations_with_calls(
+            saved,
+            (&plan, &new_calls),
+            host,
+            annotations.uses_footprints,
+        )
     };
     // The apply reports these hosts as it does without a plan, and `--resume` continues on them.
     let (unreachable_hosts, all_hosts): (Vec<&str>, Vec<&str>) = all_hosts

@@ -2,13 +2,13 @@
 
 pub mod assumptions;
 pub mod creators;
+mod footprints;
 pub(crate) mod influence;
 mod package_archive;
 pub(crate) mod package_contents;
 mod package_lists;
 mod package_names;
 pub(crate) mod path_serialization;
-mod plausibility;
 mod reads;
 mod searches;
 mod units;
@@ -171,26 +171,7 @@ impl Overlay {
         description: impl Into<String>,
         effects: PossibleEffects,
     ) {
-        self.possible_creators.push(PossibleCreator {
-            description: description.into(),
-            effects,
-            command: None,
-        });
-    }
-
-    /// Records a planned command as `add_possible_creator` does. `command` is its line, followed by
-    /// its working directory if it has one.
-    pub(crate) fn add_command(
-        &mut self,
-        description: String,
-        command: String,
-        effects: PossibleEffects,
-    ) {
-        self.possible_creators.push(PossibleCreator {
-            description,
-            effects,
-            command: Some(command),
-        });
+        self.possible_creators.push(PossibleCreator { description: description.into(), effects });
     }
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`

@@ -3,11 +3,11 @@
 use crate::overlay::creators::PossibleEffects;
 use crate::state_files::pending_handlers;
 use crate::{Host, normalize_path};
-use protocol::change::Change;
+use protocol::change::{Action, Change};
 use protocol::ledger::Resource;
 use protocol::model::kind::Kind;
 use protocol::wire::{HandlerOwner, Notifier};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::BuildHasher;
 use std::path::Path;
 
@@ -129,7 +129,23 @@ impl DeclaredResources {
     }
 }
 
+/// The kind and name of each resource that a planned module run declares as absent.
+#[derive(Default)]
+struct DeclaredRemovals(BTreeSet<(String, String)>);
+
 impl Host {
+    /// Returns the removals that the finished module run has declared but not planned in `changes`,
+    /// because their targets are missing.
+    #[doc(hidden)]
+    pub fn take_idle_removals(&mut self, changes: &[Change]) -> Vec<Change> {
+        let Some(DeclaredRemovals(declared)) = self.memory.module_run.take() else {
+            return Vec::new();
+        };
+        let changed: HashSet<&str> = changes.iter().map(|change| change.name.as_str()).collect();
+        let idle = declared.into_iter().filter(|(_, name)| !changed.contains(name.as_str()));
+        idle.map(|(kind, name)| Change::new(Action::Delete, &kind, name)).collect()
+    }
+
     /// Ends a module run and returns the changes recorded since `begin_module_run`, except those
     /// that were streamed already.
     pub fn finish_module_run(&mut self) -> Vec<Change> {
@@ -197,6 +213,10 @@ impl Host {
     pub fn declare_resource(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
         let name = name.into();
         self.track_declared(kind, &name, absent);
+        if absent && !self.live {
+            let removals = &mut self.memory.module_run.get_or_default::<DeclaredRemovals>().0;
+            removals.insert((kind.to_owned(), name.clone()));
+        }
         self.add_managed_resource(Resource {
             kind: kind.to_owned(),
             name,
@@ -279,7 +299,7 @@ impl Host {
             }
             change.brought_by = Some(cause.clone());
         }
-        if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
+        if change.action == Action::Run && change.brought_by.is_none() {
             // The command runs unless its `creates` path exists by then.
             change.brought_by =
                 self.assumptions.as_ref().and_then(|assumptions| assumptions.possible_creator());

@@ -314,17 +314,14 @@ pub struct Completion {
     /// True if the response rests on changes that earlier tasks have only planned.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub uses_planned_state: bool,
+    /// In a plan, the removals that the task declares, but whose targets are missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub idle_removals: Vec<crate::change::Change>,
 }
 
 impl From<Response> for Completion {
     fn from(response: Response) -> Completion {
-        Completion {
-            response,
-            answer: None,
-            undo_failure: None,
-            is_unjournalled: false,
-            uses_planned_state: false,
-        }
+        Completion { response, ..Completion::default() }
     }
 }
 

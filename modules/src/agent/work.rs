@@ -142,6 +142,7 @@ pub(super) fn handle_request(
         host.overlay().take_has_been_read();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         let uses_planned_state = is_for_review && host.overlay().take_has_been_read();
+        let idle_removals = host.take_idle_removals(&response.changes);
         if is_for_review {
             removal_size::add_file_counts(&mut response.changes);
         }
@@ -151,7 +152,7 @@ pub(super) fn handle_request(
                 .warnings
                 .push(format!("if this run is interrupted, it cannot be resumed: {why}"));
         }
-        Completion { is_unjournalled, uses_planned_state, ..response.into() }
+        Completion { is_unjournalled, uses_planned_state, idle_removals, ..response.into() }
     };
     host.lift_restriction();
     end_undo_recording(host, &mut completion);

@@ -7,6 +7,7 @@ use crate::calls::TaskCalls;
 use crate::unreported::UnreportedAction;
 use crate::{PlannedChange, PlannedResult};
 use protocol::model::format1::read_text;
+use protocol::model::kind::Kind;
 use protocol::model::permit::{Verdict, is_below_minimum};
 use protocol::model::planned::{Certainty, ResourceChange};
 use protocol::model::resource::ResourceId;
@@ -14,7 +15,7 @@ use protocol::model::task_permit::TaskPermit;
 use protocol::model::text::Text;
 use protocol::model::version::is_older;
 use protocol::protection::Destruction;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 /// The attribute of a planned change that holds the arguments of an external module.
 pub const ARGUMENTS_FIELD: &str = "module arguments";
@@ -26,6 +27,8 @@ pub struct TaskReview {
     calls: TaskCalls,
     /// The resources that the plan shows as destroyed, and how.
     destructions: HashMap<ResourceId, Destruction>,
+    /// The resources that the task may remove if an earlier step has created them.
+    possible_removals: HashSet<ResourceId>,
     /// The subjects to which the task may do anything. `None` matches any subject.
     unknown_subjects: Vec<Option<Text>>,
     vintage: Vintage,
@@ -53,15 +56,18 @@ impl TaskReview {
                 unknown_subjects.extend(row.changes.iter().map(|change| subject(&change.name)));
             }
         }
+        let mut possible_removals = HashSet::new();
         for action in unreported {
-            if !action.unknown {
+            if action.is_possible_removal {
+                possible_removals.insert(removal_target(&action.kind, &action.name));
+            } else if !action.unknown {
                 changes.push(load_unreported(action));
             } else if vintage != Vintage::Current {
                 unknown_subjects.push(subject(&action.name));
             }
         }
         let permit = TaskPermit::new(changes);
-        TaskReview { permit, calls, destructions, unknown_subjects, vintage }
+        TaskReview { permit, calls, destructions, possible_removals, unknown_subjects, vintage }
     }
 
     /// Returns the review of a task that may do anything: one from an unknown include in the plan
@@ -87,6 +93,11 @@ impl TaskReview {
         let unlisted = destruction_of(change)
             .filter(|(resource, how)| self.destructions.get(resource) != Some(how));
         match unlisted {
+            Some((_, Destruction::Removal))
+                if self.possible_removals.contains(&removal_target(&change.kind, &change.name)) =>
+            {
+                Impact::RemovesListed
+            }
             Some(_) => Impact::Destroys,
             None if self.is_downgrade(&Vintage::Current.load_change(change)) => Impact::Destroys,
             None => Impact::Converges,
@@ -164,4 +175,9 @@ impl TaskReview {
 
 fn destruction_of(change: &PlannedChange) -> Option<(ResourceId, Destruction)> {
     Some((ResourceId::named(&change.kind, &*change.name), change.destruction()?))
+}
+
+/// Identifies the target of a removal. A plan cannot know the type of a missing path.
+fn removal_target(kind: &str, name: &str) -> ResourceId {
+    ResourceId::named(if Kind::of(kind).is_path() { Kind::File.name() } else { kind }, name)
 }

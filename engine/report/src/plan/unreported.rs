@@ -1,7 +1,9 @@
-//! Lists what a plan's tasks do without reporting a change, and the skipped programs that may run.
+//! Lists what a plan's tasks do without reporting a change, the skipped programs that may run, and the
+//! possible removals.
 
 use super::outline::format_machines;
 use super::text::format_hosts;
+use indexmap::IndexSet;
 use plan::unreported::Unreported;
 use std::fmt::Write;
 use terminal::escape;
@@ -10,11 +12,19 @@ use terminal::paint::Paint;
 
 const HEADING: &str = "Also runs, without reporting a change";
 const SKIPPED_HEADING: &str = "Skipped, unless an earlier step changes what its condition reads";
+const REMOVALS_HEADING: &str = "Removes, if an earlier step creates it";
+
+/// Returns the kind and name of each possible removal, once for all tasks and hosts.
+fn possible_removals(entries: &[Unreported]) -> IndexSet<String> {
+    let actions = entries.iter().map(|entry| &entry.action);
+    let removals = actions.filter(|action| action.is_possible_removal);
+    removals.map(|action| format!("{} {}", action.kind, action.name)).collect()
+}
 
 /// Returns the headings that have entries, with those entries.
 fn sections(entries: &[Unreported]) -> Vec<(&'static str, Vec<&Unreported>)> {
-    let (skipped, others): (Vec<_>, Vec<_>) =
-        entries.iter().partition(|entry| entry.action.is_skipped);
+    let programs = entries.iter().filter(|entry| !entry.action.is_possible_removal);
+    let (skipped, others): (Vec<_>, Vec<_>) = programs.partition(|entry| entry.action.is_skipped);
     let all = [(HEADING, others), (SKIPPED_HEADING, skipped)];
     all.into_iter().filter(|(_, entries)| !entries.is_empty()).collect()
 }
@@ -40,7 +50,15 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
 /// Renders the list as text. It is empty if there is nothing to list.
 pub fn render_text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
     let sections = sections(entries).into_iter();
-    sections.map(|(heading, entries)| text_section(heading, &entries, host_count, paint)).collect()
+    let mut out: String = sections
+        .map(|(heading, entries)| text_section(heading, &entries, host_count, paint))
+        .collect();
+    let removals = Vec::from_iter(possible_removals(entries)).join(", ");
+    if !removals.is_empty() {
+        let heading = paint.bold(&format!("{REMOVALS_HEADING}:"));
+        let _ = writeln!(out, "\n{heading} {}", escape::escape_single_line(&removals));
+    }
+    out
 }
 
 fn text_section(heading: &str, entries: &[&Unreported], host_count: usize, paint: Paint) -> String {
@@ -60,37 +78,31 @@ fn text_section(heading: &str, entries: &[&Unreported], host_count: usize, paint
 /// Renders the list as folded Markdown sections of about `max_bytes` at most. Entries that do not
 /// fit are counted.
 pub fn render_markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> String {
-    let sections = sections(entries);
-    let max_bytes = max_bytes / sections.len().max(1);
-    sections
+    let describe = |entry: &&Unreported| {
+        let (sign, action, task) = describe_entry(entry, host_count);
+        format!("{}: {}", code(&format!("{sign} {}", action.trim_end())), escape_inline(&task))
+    };
+    let mut lists: Vec<(&str, Vec<String>)> = sections(entries)
         .iter()
-        .map(|(heading, entries)| markdown_section(heading, entries, host_count, max_bytes))
-        .collect()
+        .map(|(heading, entries)| (*heading, entries.iter().map(describe).collect()))
+        .collect();
+    let removals: Vec<String> = possible_removals(entries).iter().map(|name| code(name)).collect();
+    if !removals.is_empty() {
+        lists.push((REMOVALS_HEADING, removals));
+    }
+    let max_bytes = max_bytes / lists.len().max(1);
+    lists.iter().map(|(heading, items)| markdown_section(heading, items, max_bytes)).collect()
 }
 
-fn markdown_section(
-    heading: &str,
-    entries: &[&Unreported],
-    host_count: usize,
-    max_bytes: usize,
-) -> String {
+fn markdown_section(heading: &str, items: &[String], max_bytes: usize) -> String {
     let mut list = String::new();
-    for (listed, entry) in entries.iter().enumerate() {
-        let (sign, action, task) = describe_entry(entry, host_count);
-        let line = format!(
-            "- {}: {}\n",
-            code(&format!("{sign} {}", action.trim_end())),
-            escape_inline(&task)
-        );
+    for (listed, item) in items.iter().enumerate() {
+        let line = format!("- {item}\n");
         if list.len() + line.len() > max_bytes {
-            let _ = writeln!(list, "- … and {} more", entries.len() - listed);
+            let _ = writeln!(list, "- … and {} more", items.len() - listed);
             break;
         }
         list.push_str(&line);
     }
-    format!(
-        "\n<details><summary>{}: {}</summary>\n\n{list}\n</details>\n",
-        heading.replace('`', ""),
-        entries.len()
-    )
+    format!("\n<details><summary>{heading}: {}</summary>\n\n{list}\n</details>\n", items.len())
 }

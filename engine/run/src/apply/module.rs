@@ -11,6 +11,7 @@ pub(crate) mod external;
 pub(crate) mod http;
 pub(crate) mod journal;
 pub(crate) mod placeholder;
+mod possible_removals;
 pub(crate) mod python_choice;
 pub(crate) mod request;
 pub(crate) mod resumed_checks;

@@ -36,7 +36,7 @@ impl Accounts<'_> {
             flags: None,
             supposed: None,
         };
-        if let Some(creator) = self.host.overlay().related_creator_of(&home).map(str::to_owned) {
+        if let Some(creator) = self.host.overlay().expected_creator_of(&home).map(str::to_owned) {
             // An earlier task may create the directory, and `useradd` does not modify an existing
             // home. Its mode, owner and group are therefore only assumed.
             let assumed =

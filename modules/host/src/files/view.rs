@@ -294,25 +294,25 @@ impl Files<'_> {
         let Some(possible_creator) = overlay.possible_creator_of(HostObject::Path(resolved)) else {
             return Ok(None);
         };
-        let related_creator = overlay.related_creator_of(resolved);
+        let expected_creator = overlay.expected_creator_of(resolved);
         let assumes_missing = self
             .host
             .assumptions
             .as_ref()
             .is_some_and(|assumptions| assumptions.assumption == Assumption::Missing);
         if assumes_missing
-            && related_creator.is_none()
+            && expected_creator.is_none()
             && resolved
                 .parent()
                 .is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
         {
             return Ok(None);
         }
-        let creator = related_creator.unwrap_or(possible_creator).to_owned();
+        let creator = expected_creator.unwrap_or(possible_creator).to_owned();
         self.assumed_stat(resolved, &creator)
     }
 
-    /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
+    /// Returns true in a plan if a path does not exist and only an opaque step could create it.
     pub fn remains_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
         self.read_packages_for(path);
         let resolved = self.resolve(path, false)?;
@@ -320,13 +320,13 @@ impl Files<'_> {
         Ok(!self.host.live
             && self.stat_resolved(&resolved)?.is_none()
             && !overlay.unknown_content.contains_key(&resolved)
-            && overlay.related_creator_of(&resolved).is_none())
+            && overlay.expected_creator_of(&resolved).is_none())
     }
 
     /// Checks that a plan knows all entries of a directory.
     ///
     /// # Errors
-    /// Returns `ModuleError::Unknown` if an earlier task plausibly adds entries.
+    /// Returns `ModuleError::Unknown` if an earlier task may add entries.
     pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
         self.read_packages_for(&directory.join("*"));
         let resolved = self.resolve(directory, true)?;

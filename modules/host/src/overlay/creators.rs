@@ -20,9 +20,6 @@ pub(crate) struct PossibleCreator {
     pub(crate) description: String,
     /// What the action may create.
     pub(crate) effects: PossibleEffects,
-    /// For a command: its line and working directory.
-    #[serde(default)]
-    pub(crate) command: Option<String>,
 }
 
 /// What an action with partly unknown effects may create.

@@ -4,6 +4,7 @@
 use super::{effects, shell_words};
 use crate::Host;
 use crate::overlay::Overlay;
+use crate::overlay::creators::HostObject;
 use crate::overlay::influence::Extent;
 use formats::command_line::is_volatile;
 use formats::program_path::program_name;
@@ -147,7 +148,7 @@ fn is_affected_path(plan: &Overlay, path: &Path) -> bool {
         if path.is_dir() {
             plan.creator_of_entries(&path).is_some()
         } else {
-            !path.exists() && plan.plausible_creator_of(&path).is_some()
+            !path.exists() && plan.possible_creator_of(HostObject::Path(&path)).is_some()
         }
     };
     plan.unknown_content.contains_key(&path)

@@ -183,7 +183,7 @@ impl Host {
         ];
         possible_effects.into_iter().filter(|(is_possible, _)| *is_possible).for_each(
             |(_, possible_effects)| {
-                self.overlay.add_command(description.clone(), line.clone(), possible_effects)
+                self.overlay.add_possible_creator(description.clone(), possible_effects)
             },
         );
     }

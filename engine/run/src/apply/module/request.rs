@@ -4,8 +4,8 @@ use super::check_mode::may_change_host;
 use super::environment::render_environment;
 use super::target::changed_delegate;
 use super::{
-    ContentDisplay, abandoned_waves, controller_files, external, http, journal, resumed_checks,
-    revert_after, rules,
+    ContentDisplay, abandoned_waves, controller_files, external, http, journal, possible_removals,
+    resumed_checks, revert_after, rules,
 };
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
@@ -320,7 +320,10 @@ pub(crate) async fn send_with_journal_step(
     if may_declare && (has_failed || !is_recorded || may_be_lost || is_delegated) {
         ctx.record_unevaluated();
     }
-    let Completion { mut response, undo_failure, uses_planned_state, .. } = result?;
+    let Completion { mut response, undo_failure, uses_planned_state, idle_removals, .. } = result?;
+    if ctx.run.mode.is_plan() && !live {
+        possible_removals::list(ctx, scope, &redactor, idle_removals);
+    }
     if !live && ctx.run.mode.predicts_apply() {
         mark_result_as_predicted(restriction_for_result(module, &response, uses_planned_state));
     }

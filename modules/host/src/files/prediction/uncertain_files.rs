@@ -246,7 +246,7 @@ impl Files<'_> {
                     .resolved
                     .ancestors()
                     .any(|ancestor| overlay.presumed_empty.contains(ancestor));
-            if is_new { overlay.related_creator_since(0, &step.resolved) } else { None }
+            if is_new { overlay.expected_creator_since(0, &step.resolved) } else { None }
         };
         assumed_creator
             .or_else(directory_creator)

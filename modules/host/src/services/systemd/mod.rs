@@ -216,6 +216,20 @@ impl Units<'_> {
         Ok(Unit::parse(&format!("LoadState={load}\nActiveState=unknown\nUnitFileState={state}")))
     }
 
+    /// Returns true in a plan if a task only turns off a missing unit, which no task has planned and
+    /// only an opaque step could create.
+    fn is_off_unless_created(&self, name: &str, unit: &Unit, desired: &DesiredUnit) -> bool {
+        let overlay = &self.host.overlay;
+        let is_opaque = |creator: &String| overlay.arbitrary_commands().any(|it| it == creator);
+        matches!(desired.run, None | Some(RunState::Stopped))
+            && desired.enabled != Some(true)
+            && desired.masked.is_none()
+            && !unit.exists()
+            && ["ActiveState", "UnitFileState"].iter().all(|it| unit.property(it).is_empty())
+            && unit.properties.get(POSSIBLY_CREATED_BY).is_some_and(is_opaque)
+            && overlay.task_that_may_change_unit(name).is_none()
+    }
+
     /// Converges a unit to the desired state, and records the differences and any restart or reload
     /// as changes.
     pub fn converge(
@@ -243,6 +257,9 @@ impl Units<'_> {
             return Ok(ConvergedUnit { found: unit.clone(), unit });
         }
         self.host.declare_resource(KIND, name, false);
+        if self.is_off_unless_created(name, &unit, desired) {
+            return Ok(ConvergedUnit { found: Unit::default(), unit });
+        }
         if unit.properties.contains_key(POSSIBLY_CREATED_BY) {
             return Ok(self.plan_future_unit(name, unit, desired));
         }
