@@ -212,7 +212,7 @@ impl Plan {
         }
         let (key, fingerprinter) = saved::new_fingerprinter()?;
         // Fingerprints are expensive, so compute them only for plans that can be saved or that
-        // rules check. Only these list the commands that report no change.
+        // rules check.
         let fingerprinter =
             (self.out.is_some() || self.show.format == Format::Json || !self.rules.is_empty())
                 .then_some(fingerprinter);

@@ -306,6 +306,9 @@ pub(super) fn validate(
     if !annotations.names_delegates {
         session.prune_after_plays();
     }
+    if !annotations.uses_footprints {
+        session.list_as_released();
+    }
     let (mut plan, run) =
         run_plan_with(recorder, &session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new_inputs = saved.new_inputs(&inputs::recorded_digests());

@@ -314,6 +314,9 @@ pub struct Completion {
     /// True if the response rests on changes that earlier tasks have only planned.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub uses_planned_state: bool,
+    /// True if `--observe` has seen the task's command write.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_observed_write: bool,
     /// In a plan, the removals that the task declares, but whose targets are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub idle_removals: Vec<crate::change::Change>,

@@ -152,7 +152,13 @@ pub(super) fn handle_request(
                 .warnings
                 .push(format!("if this run is interrupted, it cannot be resumed: {why}"));
         }
-        Completion { is_unjournalled, uses_planned_state, idle_removals, ..response.into() }
+        Completion {
+            is_unjournalled,
+            uses_planned_state,
+            has_observed_write: is_for_review && host.has_observed_write(),
+            idle_removals,
+            ..response.into()
+        }
     };
     host.lift_restriction();
     end_undo_recording(host, &mut completion);

@@ -446,9 +446,9 @@ impl TaskContext<'_> {
             .unwrap_or_default()
     }
 
-    /// Notifies observers of the task's unreported actions, if the plan is going to be applied.
+    /// Notifies observers of the task's unreported actions, if the run is a plan.
     fn emit_unreported_changes(&self, outcome: &TaskOutcome) {
-        if !self.run.mode.will_be_applied() {
+        if !self.run.mode.is_plan() && !self.run.mode.will_be_applied() {
             return;
         }
         for UnreportedChange { change, unknown, delegate } in outcome.redacted_unreported() {

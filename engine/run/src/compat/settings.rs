@@ -229,6 +229,7 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         targets: settings.aims,
         prune: settings.prune,
         prunes_after_plays: false,
+        lists_as_released: false,
         unhealthy_hosts: Default::default(),
         resumes: settings.resumes,
         lock_timeout: settings.lock_timeout,

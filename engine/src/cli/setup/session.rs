@@ -183,6 +183,11 @@ impl Session {
         Ok(())
     }
 
+    /// Makes plans list the same entries as those of earlier releases.
+    pub(crate) fn list_as_released(&mut self) {
+        self.run_options.lists_as_released = true;
+    }
+
     /// Makes runs prune only after the last play, as earlier releases did.
     pub(crate) fn prune_after_plays(&mut self) {
         self.run_options.prunes_after_plays = true;

@@ -109,6 +109,7 @@ pub(super) fn resolve_run_options(
         targets: Vec::new(),
         prune: None,
         prunes_after_plays: false,
+        lists_as_released: false,
         unhealthy_hosts: Default::default(),
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(DEFAULT_LOCK_TIMEOUT_SECONDS),

@@ -59,7 +59,13 @@ impl Host {
     #[doc(hidden)]
     pub fn restore_overlay_after_read_only_task(&mut self, overlay: Overlay) {
         self.overlay = overlay;
-        self.overlay.pending.undeclared_writes.extend(self.task.observation.writes.drain(..));
+        self.overlay.pending.undeclared_writes.extend(self.task.observation.writes.iter().cloned());
+    }
+
+    /// Returns true if the sandbox has stopped the current module run's command at a write.
+    #[doc(hidden)]
+    pub fn has_observed_write(&self) -> bool {
+        !self.task.observation.writes.is_empty()
     }
 
     /// Like `run_and_record`, for the command that a task names, whose result has `reported_line` as

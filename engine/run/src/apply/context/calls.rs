@@ -34,6 +34,8 @@ struct Tracked {
     shows_arguments: bool,
     /// A request that the plan itself has sent, and that the apply sends again.
     repeated_request: Option<Change>,
+    /// True if the call's command was seen to write.
+    is_writing: bool,
     /// Names the task while it is planned as if it ran.
     conditional_task: Option<String>,
 }
@@ -92,6 +94,11 @@ pub(crate) fn list_repeated_request(request: Change) {
     with_tracked(|tracked| tracked.repeated_request = Some(request));
 }
 
+/// Makes the current call's command a pending change, even if the task declares that it is none.
+pub(crate) fn mark_as_writing() {
+    with_tracked(|tracked| tracked.is_writing = true);
+}
+
 /// Returns the description of the current task if it is planned as if it ran.
 pub(crate) fn conditional_task() -> Option<String> {
     with_tracked(|tracked| tracked.conditional_task.clone()).flatten()
@@ -108,8 +115,11 @@ impl TaskContext<'_> {
         let tracked = RefCell::new(Tracked { conditional_task, ..Tracked::default() });
         let mut work = pin!(TRACKED.scope(tracked, work));
         let mut outcome = work.as_mut().await;
-        let Tracked { call, shows_arguments, repeated_request, .. } =
+        let Tracked { call, shows_arguments, repeated_request, is_writing, .. } =
             work.take_value().map(RefCell::into_inner).unwrap_or_default();
+        if is_writing {
+            outcome.changes.extend(outcome.unreported.drain(..).map(|action| action.change));
+        }
         if let Some(change) = repeated_request {
             let delegate = outcome.delegate.clone();
             outcome.unreported.push(UnreportedChange { change, unknown: true, delegate });

@@ -320,7 +320,17 @@ pub(crate) async fn send_with_journal_step(
     if may_declare && (has_failed || !is_recorded || may_be_lost || is_delegated) {
         ctx.record_unevaluated();
     }
-    let Completion { mut response, undo_failure, uses_planned_state, idle_removals, .. } = result?;
+    let Completion {
+        mut response,
+        undo_failure,
+        uses_planned_state,
+        has_observed_write,
+        idle_removals,
+        ..
+    } = result?;
+    if has_observed_write && !ctx.run.options.lists_as_released {
+        calls::mark_as_writing();
+    }
     if ctx.run.mode.is_plan() && !live {
         possible_removals::list(ctx, scope, &redactor, idle_removals);
     }

@@ -13,7 +13,7 @@ pub enum Mode {
     /// `prediction`.
     Plan {
         /// True if an apply will be restricted to the result, which must then also list the
-        /// commands that report no change.
+        /// skipped programs that may run.
         will_be_applied: bool,
     },
     /// Ansible's check mode, in which `ansible_check_mode` is true.

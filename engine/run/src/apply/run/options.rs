@@ -77,6 +77,9 @@ pub struct RunOptions {
     pub prune: Option<PruneSettings>,
     /// True for the saved plan of an earlier release, whose removals and their handlers come last.
     pub prunes_after_plays: bool,
+    /// True to check the saved plan of an earlier release. It omits the commands that were seen to
+    /// write, and lists the changes of tasks in check mode and each path of a recursive change.
+    pub lists_as_released: bool,
     /// `--resume`: if true, resume the project's last interrupted run.
     pub resumes: bool,
     /// The hosts that a saved plan skips although they may be out of service. Each counts as failed
