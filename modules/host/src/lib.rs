@@ -322,6 +322,19 @@ impl Host {
         self.task.is_check_only = true;
     }
 
+    /// Like `enter_check_mode`, in a plan. The task sees the planned changes, as it will in the apply.
+    #[doc(hidden)]
+    pub fn predict_check_mode(&mut self) {
+        self.task.is_check_only = true;
+    }
+
+    /// Returns true if the current module run only reports what it would change, as in Ansible's
+    /// check mode. Earlier tasks of the same kind have then created nothing that it needs.
+    #[doc(hidden)]
+    pub fn is_check_only(&self) -> bool {
+        self.task.is_check_only
+    }
+
     /// Marks the current module run as a drift check replayed from the ledger, in which content
     /// named by hash is not available.
     pub fn mark_as_drift_check(&mut self) {

@@ -379,6 +379,7 @@ fn execute_request(
         is_before_any_change,
         observes,
         conditional_task,
+        is_only_checked,
         task_id,
         access_backup_id,
         placeholder_cause: unknown_source,
@@ -417,7 +418,7 @@ fn execute_request(
     host.declarer = task_id;
     host.reviewed = reviewed_packages;
     host.beginning = if live { records.start_entry.take() } else { None };
-    let overlay_before = is_declared_read_only.then(|| host.overlay().clone());
+    let overlay_before = (is_declared_read_only || is_only_checked).then(|| host.overlay().clone());
     // Changes that are inspected again below must not be streamed.
     if matches!(mode, Mode::Plan { .. } | Mode::Check { .. })
         && !is_declared_read_only
@@ -435,6 +436,8 @@ fn execute_request(
     }
     if matches!(mode, Mode::Check { .. } | Mode::DriftCheck) {
         host.enter_check_mode();
+    } else if is_only_checked {
+        host.predict_check_mode();
     }
     if let Some(timeout) = timeout {
         host.set_timeout(timeout);
@@ -449,7 +452,7 @@ fn execute_request(
     // A drift check or a check-mode task only compares, which any user may do.
     let result = match host
         .take_missing_privilege()
-        .filter(|_| result.is_ok() && matches!(mode, Mode::Plan { .. }))
+        .filter(|_| result.is_ok() && matches!(mode, Mode::Plan { .. }) && !is_only_checked)
     {
         Some(failure) => Err(failure.into()),
         None => result,
@@ -549,7 +552,7 @@ fn execute_request(
         }
     }
     let only_runs = response.changes.iter().all(|change| change.action == Action::Run);
-    if let Some(overlay_before) = overlay_before.filter(|_| only_runs) {
+    if let Some(overlay_before) = overlay_before.filter(|_| only_runs || is_only_checked) {
         host.restore_overlay_after_read_only_task(overlay_before);
     } else if !live
         && (host.has_changes()

@@ -19,8 +19,9 @@ pub(crate) mod unknown;
 
 use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
-use crate::apply::module::abandoned_waves;
+use crate::apply::module::check_mode::is_only_checked;
 use crate::apply::module::target::{changed_delegate, empty_delegate_error};
+use crate::apply::module::{abandoned_waves, subject};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::outcome::disclosure::apply_diff_keyword;
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
@@ -398,6 +399,9 @@ impl TaskContext<'_> {
             self.describe_if_unexplained(scope, outcome)
         });
         let mut outcome = self.fail_if_target_unknown(self.track_call(None, work).await);
+        if is_only_checked(self, scope) {
+            self.discard_checked_changes(&mut outcome);
+        }
         self.mark_failure_unknown(scope, &mut outcome);
         // Only a result that a host has returned names its delegate already.
         let is_reported =
@@ -412,6 +416,17 @@ impl TaskContext<'_> {
             outcome.set_result_entry("diff", returned.into_secret());
         }
         self.redact_outcome(self.suppress_uncertain_changes(outcome))
+    }
+
+    /// Removes the changes that the apply will only report. The task still notifies its handlers.
+    fn discard_checked_changes(&self, outcome: &mut TaskOutcome) {
+        outcome.changes.clear();
+        outcome.unreported.clear();
+        if outcome.status == Status::Unknown
+            && subject::module_may_change_host(short_name(&self.task.action.module))
+        {
+            outcome.status = Status::Ok;
+        }
     }
 
     /// Stops reporting changes that are uncertain at plan time if the task declares that it changes

@@ -200,6 +200,7 @@ impl From<messages::Request> for Request {
             is_before_any_change: request.first,
             observes: false,
             conditional_task: None,
+            is_only_checked: false,
             is_result_unused: request.unseen,
             queue_position: request.turn,
             access_backup_id: request.access,

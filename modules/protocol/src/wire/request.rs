@@ -114,6 +114,9 @@ pub struct Request {
     /// ran, but later tasks see them only as possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conditional_task: Option<String>,
+    /// True in a plan if the apply will run the task in check mode, so that it affects no later task.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub is_only_checked: bool,
     /// True if only the changes are used, not the return values, so expensive values may be
     /// omitted.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -293,6 +296,7 @@ impl Request {
             is_before_any_change: false,
             observes: false,
             conditional_task: None,
+            is_only_checked: false,
             is_result_unused: false,
             queue_position: None,
             access_backup_id: None,

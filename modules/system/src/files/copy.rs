@@ -243,7 +243,7 @@ fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<Path
         .is_some_and(|stat| stat.kind == FileKind::Directory);
     if !is_directory && !ends_with_slash(&args.dest) {
         let parent = args.dest.parent().unwrap_or(Path::new("/"));
-        if host.files().stat_followed(parent)?.is_none() {
+        if host.files().stat_followed(parent)?.is_none() && !host.is_check_only() {
             return Err(Failure::new(format!(
                 "Destination directory {} does not exist",
                 parent.display()

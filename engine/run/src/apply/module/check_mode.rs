@@ -14,10 +14,18 @@ pub(crate) const NOT_IN_CHECK_MODE: &str = "not run in a plan, because check mod
 
 /// Returns true if the task runs in Ansible's check mode, where results must contain no unknown
 /// values: it does not change its host, and the run is an apply, or a plan that does not simulate
-/// the effects of earlier tasks.
+/// the effects of earlier tasks or that predicts such a task of the apply.
 pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
-    Ok((ctx.run.mode.is_apply() || ctx.run.options.uses_ansible_behaviour)
-        && !applies_all_changes(ctx, scope)?)
+    Ok(is_only_checked(ctx, scope)
+        || (ctx.run.mode.is_apply() || ctx.run.options.uses_ansible_behaviour)
+            && !applies_all_changes(ctx, scope)?)
+}
+
+/// Returns true in a plan if the apply will run the task in check mode.
+pub(crate) fn is_only_checked(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
+    ctx.run.mode.is_plan()
+        && !ctx.run.options.lists_as_released
+        && ctx.bool_keyword_in(scope, "check_mode").is_ok_and(|is_set| is_set)
 }
 
 /// Fills the unknown return values of a command that was not run, as if it had exited with 0 and

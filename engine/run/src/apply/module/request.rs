@@ -1,6 +1,6 @@
 //! Builds a request to a host, sends it when allowed, and processes the response.
 
-use super::check_mode::may_change_host;
+use super::check_mode::{is_only_checked, may_change_host};
 use super::environment::render_environment;
 use super::target::changed_delegate;
 use super::{
@@ -147,6 +147,7 @@ pub(crate) async fn send_with_journal_step(
     }
     let secret = scope.hidden || has_secret_placeholders || args.values().any(Value::has_secret);
     let guard = revert_after::rollback_timer(ctx, scope)?;
+    let is_only_checked = is_only_checked(ctx, scope);
     let is_declared_read_only = !live
         && ctx
             .task
@@ -200,6 +201,7 @@ pub(crate) async fn send_with_journal_step(
         is_before_any_change: !ctx.run.mode.is_apply()
             && ctx.run.progress.has_no_possible_effects(),
         observes: is_observed,
+        is_only_checked,
         conditional_task: conditional_task.clone(),
         environment,
         directory: working_directory(ctx, target),
@@ -331,7 +333,7 @@ pub(crate) async fn send_with_journal_step(
     if has_observed_write && !ctx.run.options.lists_as_released {
         calls::mark_as_writing();
     }
-    if ctx.run.mode.is_plan() && !live {
+    if ctx.run.mode.is_plan() && !live && !is_only_checked {
         possible_removals::list(ctx, scope, &redactor, idle_removals);
     }
     if !live && ctx.run.mode.predicts_apply() {
@@ -372,7 +374,7 @@ pub(crate) async fn send_with_journal_step(
     }
     if let Some(origin) = &conditional_task {
         controller_files::record_possible_changes(target, origin, &response);
-    } else if !ctx.run.mode.is_apply() && !live {
+    } else if !ctx.run.mode.is_apply() && !live && !is_only_checked {
         controller_files::record_planned_changes(ctx, target, arguments_text, secret, &response)
             .await;
     }
