@@ -57,6 +57,9 @@ pub struct Overlay {
     /// Planned actions whose effects are not fully known, in order. A missing object is unknown if
     /// one of them may create it.
     pub(crate) possible_creators: Vec<PossibleCreator>,
+    /// The files whose whole content a task has set since the last opaque step.
+    #[serde(with = "path_serialization::set")]
+    pub(crate) settled: BTreeSet<PathBuf>,
     /// The planned actions that may alter what a later command reads.
     pub(crate) pending: influence::PendingActions,
     /// If true, lookups also allow for files that services create when they start.
@@ -171,6 +174,9 @@ impl Overlay {
         description: impl Into<String>,
         effects: PossibleEffects,
     ) {
+        if matches!(effects, PossibleEffects::Anything) {
+            self.settled.clear();
+        }
         self.possible_creators.push(PossibleCreator { description: description.into(), effects });
     }
 
@@ -179,8 +185,7 @@ impl Overlay {
     pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], description: &str) {
         self.pending.merge(after.pending);
         for creator in after.possible_creators.into_iter().skip(self.possible_creators.len()) {
-            self.possible_creators
-                .push(PossibleCreator { description: description.to_owned(), ..creator });
+            self.add_possible_creator(description, creator.effects);
         }
         for path in after.unknown_content.into_keys() {
             self.unknown_content.entry(path).or_insert_with(|| description.to_owned());

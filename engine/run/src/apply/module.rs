@@ -187,6 +187,11 @@ pub(crate) async fn run_with_content(
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     if traits.sends_http_request
+        && Box::pin(http::may_answer_change(ctx, scope, definition.name, &args)).await?
+    {
+        return Ok(ActionResult::unknown("an earlier change may alter the answer"));
+    }
+    if traits.sends_http_request
         && let Some(refusal) =
             Box::pin(http::refuse_unreviewed(ctx, scope, definition.name, &args)).await?
     {

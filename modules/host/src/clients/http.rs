@@ -200,8 +200,11 @@ impl Host {
             self.require_approval()?;
         }
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
-        (self.http_client)(&request.with_urllib_trust())
-            .map_err(|error| self.defer_failure(Failure::new(error.to_string()).with("status", -1)))
+        self.connect_unless_silent(&url_origin(&request.url).to_string(), |host| {
+            let failure = |error: String| Failure::new(error).with("status", -1);
+            (host.http_client)(&request.with_urllib_trust())
+                .map_err(|error| host.defer_failure(failure(error.to_string())))
+        })
     }
 
     /// Sends a request that the caller guarantees is read-only, whatever its method, in plans too.

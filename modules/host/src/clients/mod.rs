@@ -2,4 +2,5 @@
 
 pub mod docker;
 pub mod http;
+mod silent_endpoints;
 pub mod zookeeper;

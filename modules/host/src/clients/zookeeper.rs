@@ -110,6 +110,16 @@ impl Host {
         login: Option<(&str, &str)>,
         timeout: Duration,
     ) -> Result<Session, ModuleError> {
+        let endpoint = format!("{servers:?}");
+        self.connect_unless_silent(&endpoint, |host| host.try_zookeepers(servers, login, timeout))
+    }
+
+    fn try_zookeepers(
+        &mut self,
+        servers: &[(String, u16)],
+        login: Option<(&str, &str)>,
+        timeout: Duration,
+    ) -> Result<Session, ModuleError> {
         let deadline = Instant::now() + self.time_left().map_or(timeout, |left| left.min(timeout));
         let mut last_error = String::from("no server was specified");
         // An apply retries, because servers may still be starting. A plan tries each server once.

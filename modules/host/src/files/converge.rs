@@ -76,6 +76,9 @@ impl Files<'_> {
         if !differs && let Some(change) = self.possible_content_change(path, desired)? {
             self.host.record_change(change);
         }
+        if matches!(desired.entry, Some(Entry::File(_))) && !self.host.live {
+            self.settle_content(path)?;
+        }
         if differs && self.host.live {
             // Do not re-read large content that was just written.
             let attributes_only =

@@ -91,7 +91,7 @@ impl Files<'_> {
             file.seek(SeekFrom::Start(offset))?;
             file.take(max_bytes).read_to_end(&mut bytes)
         });
-        read.map_err(|e| io_failure("read", path, &e))?;
+        read.map_err(|e| self.read_failure("read", path, &e))?;
         Ok(bytes)
     }
 
@@ -145,7 +145,7 @@ impl Files<'_> {
                 .map(LargeContent::from),
             false => system::open(resolved).and_then(LargeContent::read),
         };
-        content.map_err(|e| io_failure("read", path, &e))
+        content.map_err(|e| self.read_failure("read", path, &e))
     }
 
     /// Returns true if earlier tasks of a plan write or remove a file, so that a program which reads
@@ -208,7 +208,7 @@ impl Files<'_> {
                 self.host.memory.agent.get_or_default::<ReadCache>().digests(&resolved, algorithms)
             }
         };
-        digests.map_err(|e| io_failure("read", path, &e)).map(Some)
+        digests.map_err(|e| self.read_failure("read", path, &e)).map(Some)
     }
 
     /// Returns a directory's sorted entry names as strings, or `None` if it does not exist. Names
@@ -240,10 +240,11 @@ impl Files<'_> {
             )));
         }
         let resolved = self.resolve(path, true)?;
-        let list_on_disk =
-            |resolved: &Path| system::list(resolved).map_err(|e| io_failure("list", path, &e));
+        let list_on_disk = |files: &Files<'_>| {
+            system::list(&resolved).map_err(|e| files.read_failure("list", path, &e))
+        };
         if self.host.live {
-            let mut names = list_on_disk(&resolved)?;
+            let mut names = list_on_disk(self)?;
             names.sort();
             return Ok(Some(names));
         }
@@ -257,7 +258,7 @@ impl Files<'_> {
             _ if self.host.assumptions.is_some() && matches!(system::stat(&resolved), Ok(None)) => {
                 Vec::new()
             }
-            _ => list_on_disk(&resolved)?,
+            _ => list_on_disk(self)?,
         };
         let mut names = self.host.overlay.names_in(&resolved, disk_names);
         names.extend(self.host.overlay.packaged_names_in(&resolved));
@@ -342,7 +343,8 @@ impl Files<'_> {
     /// Returns the metadata of a path already resolved by `resolve`, with the plan's overlay
     /// applied. Returns `None` if it does not exist.
     pub(crate) fn stat_resolved(&self, resolved: &Path) -> Result<Option<Stat>, ModuleError> {
-        let stat_on_disk = || system::stat(resolved).map_err(|e| io_failure("stat", resolved, &e));
+        let stat_on_disk =
+            || system::stat(resolved).map_err(|e| self.read_failure("stat", resolved, &e));
         if self.host.live {
             return stat_on_disk();
         }

@@ -110,7 +110,7 @@ fn read_fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>
         Some(stat) if stat.kind != FileKind::Directory => {
             return Err(ModuleError::failed(format!("Source ({src_text}) is not a directory")));
         }
-        Some(_) => {}
+        Some(_) => host.files().require_lasting_content(&args.src)?,
     }
     let mut fragments = Vec::new();
     for name in host.files().entry_names(&args.src)?.unwrap_or_default() {

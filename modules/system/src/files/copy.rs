@@ -442,6 +442,10 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
     if host.is_generated_during_apply(&path) {
         return Err(ModuleError::Unknown(format!("{src} has not been generated yet")));
     }
+    // Without `force`, the source makes no difference to an existing file.
+    if args.force {
+        host.files().require_lasting_content(&path)?;
+    }
     if stat.kind == FileKind::Directory {
         refuse_copy_into_itself(host, &path, &args.dest)?;
     }

@@ -3,6 +3,7 @@
 
 use super::arguments::render_module_name;
 use super::check_mode::applies_all_changes;
+use super::check_mode::may_change_host;
 use super::request::too_early_error;
 use super::subject;
 use crate::apply::context::TaskContext;
@@ -93,6 +94,30 @@ fn is_token(part: &str) -> bool {
     let mut runs = part.split(|c: char| !c.is_ascii_alphanumeric());
     runs.any(|run| run.len() >= MIN_TOKEN_RUN_LENGTH && is_random(run))
         || part.len() >= MIN_PUNCTUATED_TOKEN_LENGTH && is_random(part)
+}
+
+/// Returns true in a plan if a call only asks a server, whose answer an earlier change may alter.
+/// Nothing shows which hosts serve a URL, so any change counts.
+pub(super) async fn may_answer_change(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+    args: &Map,
+) -> Result<bool> {
+    if !ctx.run.mode.is_plan() || is_write(module, args) || may_change_host(ctx, scope)? {
+        return Ok(false);
+    }
+    if !ctx.start_in_order(scope).await {
+        return Err(too_early_error());
+    }
+    let progress = &ctx.run.progress;
+    // Otherwise, the result would depend on how far the other hosts are.
+    if ctx.batch.is_linear() && ctx.changes_nothing() {
+        return Ok(!progress.has_no_known_changes());
+    }
+    Ok(progress
+        .counts_of(ctx.host)
+        .is_some_and(|(counts, _)| counts.changed + counts.undecided > 0))
 }
 
 /// Returns the task's result if the current call is a write that the reviewed plan does not allow.

@@ -7,6 +7,7 @@ use crate::files::system::io_failure;
 use crate::files::{FileKind, Files, Stat, remove};
 use crate::overlay::creators::HostObject;
 use crate::overlay::{NodeKind, OverlayEntry};
+use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use rustix::fs::{Access, AtFlags, CWD, StatVfsMountFlags};
 use rustix::io::Errno;
@@ -18,6 +19,35 @@ use std::path::{Path, PathBuf};
 const IMMUTABLE_OR_APPEND_ONLY: u32 = 0x10 | 0x20;
 
 impl Files<'_> {
+    /// Returns the error for a failed read. In a plan, a denial is unknown if an earlier task may grant
+    /// the access.
+    pub(in crate::files) fn read_failure(
+        &self,
+        action: &str,
+        path: &Path,
+        error: &io::Error,
+    ) -> ModuleError {
+        let overlay = &self.host.overlay;
+        let may_be_granted = || {
+            self.may_change_groups()
+                || overlay.arbitrary_commands().next().is_some()
+                || path.ancestors().any(|at| overlay.nodes.contains_key(at))
+        };
+        if error.kind() == io::ErrorKind::PermissionDenied && may_be_granted() {
+            return ModuleError::Unknown(format!(
+                "an earlier task may grant access to {}",
+                path.display()
+            ));
+        }
+        io_failure(action, path, error)
+    }
+
+    /// Returns true if the plan changes accounts, and so perhaps the groups of this process's user.
+    fn may_change_groups(&self) -> bool {
+        let overlay = &self.host.overlay;
+        [Kind::User, Kind::Group].iter().any(|kind| overlay.states_of(kind.name()).next().is_some())
+    }
+
     /// Fails in a plan with the error that the apply would get for this step (permissions,
     /// read-only mount, immutable file), unless an earlier task may have made it possible.
     pub(in crate::files) fn require_step_permitted(
@@ -126,7 +156,9 @@ impl Files<'_> {
         let is_untouched =
             |parent: &Path| matches!(self.host.overlay.lookup(parent), OverlayEntry::Untracked);
         directory
-            .filter(|(parent, _)| is_untouched(parent) && is_write_denied(parent))
+            .filter(|(parent, _)| {
+                is_untouched(parent) && is_write_denied(parent) && !self.may_change_groups()
+            })
             .map(|_| Errno::ACCESS)
     }
 

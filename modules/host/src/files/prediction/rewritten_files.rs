@@ -29,6 +29,15 @@ impl Host {
 }
 
 impl Files<'_> {
+    /// Records that a task sets a file's whole content, whatever earlier programs have written there.
+    pub(in crate::files) fn settle_content(&mut self, path: &Path) -> Result<(), ModuleError> {
+        if !self.host.edits_files() && self.host.overlay.arbitrary_commands().next().is_some() {
+            let resolved = self.resolve(path, true)?;
+            self.host.overlay.settled.insert(resolved);
+        }
+        Ok(())
+    }
+
     /// Checks that the apply finds the same content in a file, for a result that later tasks rely on.
     ///
     /// # Errors
@@ -40,7 +49,9 @@ impl Files<'_> {
         {
             return Ok(());
         }
-        match self.host.overlay.arbitrary_commands().last() {
+        let resolved = self.resolve(path, true)?;
+        let overlay = &self.host.overlay;
+        match overlay.arbitrary_commands().last().filter(|_| !overlay.settled.contains(&resolved)) {
             Some(program) => Err(ModuleError::Unknown(format!(
                 "the content of {} depends on {program}",
                 path.display()

@@ -219,6 +219,7 @@ fn read_archive(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleErro
     };
     let path = host.expand_home(src);
     host.inherit_privacy(&path);
+    host.files().require_lasting_content(&path)?;
     host.files().read_large(&path)?.ok_or_else(missing)
 }
 
