@@ -193,6 +193,12 @@ impl Host {
             && self.restriction.as_ref().is_some_and(|restriction| !restriction.permits(change))
     }
 
+    /// Returns true if this is the apply of a reviewed plan that may not list a change.
+    pub(crate) fn is_unlisted(&self, change: &Change) -> bool {
+        let permission = self.restriction.as_ref().map(|restriction| &restriction.permission);
+        matches!(permission, Some(Permission::Reviewed { .. })) && self.needs_approval(change)
+    }
+
     /// Fails if a change that the module makes later would destroy a protected resource. Call it
     /// before the steps that lead up to that change.
     #[doc(hidden)]

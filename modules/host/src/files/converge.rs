@@ -41,6 +41,11 @@ impl Files<'_> {
                 && !matches!(desired.entry, Some(Entry::Absent | Entry::Link(_) | Entry::Hard(_)));
             self.check_foreign_symlink(path, follow, &steps)?;
             self.record_link_aliases(path, follow);
+            // A plan does not list a change that it expects to fail.
+            if let Some(step) = steps.first().filter(|step| self.host.is_unlisted(&step.change)) {
+                let before = self.stat_resolved(&step.resolved)?;
+                self.require_step_permitted(step, before.as_ref())?;
+            }
             self.host.check_changes(steps.iter().map(|step| &step.change))?;
         }
         let parent_count = if matches!(desired.entry, Some(Entry::Directory)) {
