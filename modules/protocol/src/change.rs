@@ -107,8 +107,7 @@ impl ResourcePattern {
 /// The resource kind of a package manager's package lists.
 pub const PACKAGE_LISTS: &str = "package lists";
 
-/// The directory attribute that describes the changes to all of its content, if that content is
-/// known only after apply.
+/// The directory attribute that describes the changes to all of its content.
 pub const DIRECTORY_CONTENTS_FIELD: &str = "all it holds";
 
 /// The suffix of a package's version in a plan that updates the lists first, because the apply

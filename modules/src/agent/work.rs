@@ -380,6 +380,7 @@ fn execute_request(
         observes,
         conditional_task,
         is_only_checked,
+        summarises_trees,
         task_id,
         access_backup_id,
         placeholder_cause: unknown_source,
@@ -414,6 +415,9 @@ fn execute_request(
     );
     if matches!(mode, Mode::Plan { .. }) && targets.is_none() {
         host.expect_planned_programs();
+    }
+    if summarises_trees {
+        host.summarise_trees();
     }
     host.declarer = task_id;
     host.reviewed = reviewed_packages;

@@ -201,6 +201,7 @@ impl From<messages::Request> for Request {
             observes: false,
             conditional_task: None,
             is_only_checked: false,
+            summarises_trees: false,
             is_result_unused: request.unseen,
             queue_position: request.turn,
             access_backup_id: request.access,

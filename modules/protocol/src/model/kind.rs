@@ -214,6 +214,7 @@ impl Kind {
     pub fn is_passing(self, field: &str, old_value: Option<&str>) -> bool {
         let Properties { time_fields, passing_states, .. } = self.properties();
         time_fields.contains(&field)
+            || field == crate::change::DIRECTORY_CONTENTS_FIELD
             || field == "state" && old_value.is_some_and(|state| passing_states.contains(&state))
     }
 

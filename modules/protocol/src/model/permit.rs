@@ -130,16 +130,13 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
             && planned.resource.name != actual.resource.name
             && planned_path.starts_with(actual_path)
     };
-    // The plan could not list the contents of a directory whose permissions are set recursively.
+    // The plan does not list the contents of a directory whose permissions are set recursively.
     let sets_permissions_below = || {
         actual.action == Action::Update
             && actual.resource.kind().is_path()
             && planned.attribute(DIRECTORY_CONTENTS_FIELD).is_some()
             && actual_path.starts_with(planned_path)
-            && actual
-                .attributes
-                .iter()
-                .all(|attribute| is_permission(attribute) || is_context(attribute))
+            && actual.attributes.iter().all(|attribute| is_set_recursively(&attribute.name))
     };
     // A newer version may depend on other packages.
     let installs_dependency = || {
@@ -168,8 +165,9 @@ pub fn is_below_minimum(planned: &Attribute, actual: &Attribute) -> bool {
     matches!((&planned.after, actual.after.as_str()), (PlannedValue::MinimumVersion(minimum), Some(version)) if is_older(version, minimum))
 }
 
-fn is_context(attribute: &Attribute) -> bool {
-    matches!(attribute.name.as_str(), "seuser" | "serole" | "setype" | "selevel")
+/// Returns true if a change to all contents of a directory covers this attribute.
+pub fn is_set_recursively(attribute: &str) -> bool {
+    matches!(attribute, "mode" | "owner" | "group" | "seuser" | "serole" | "setype" | "selevel")
 }
 
 fn is_permission(attribute: &Attribute) -> bool {

@@ -117,6 +117,9 @@ pub struct Request {
     /// True in a plan if the apply will run the task in check mode, so that it affects no later task.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_only_checked: bool,
+    /// True if a plan lists each recursive change as one change.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub summarises_trees: bool,
     /// True if only the changes are used, not the return values, so expensive values may be
     /// omitted.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -297,6 +300,7 @@ impl Request {
             observes: false,
             conditional_task: None,
             is_only_checked: false,
+            summarises_trees: false,
             is_result_unused: false,
             queue_position: None,
             access_backup_id: None,

@@ -321,8 +321,9 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
             [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::to_text)];
         let mut attribute_labels: Vec<String> = attribute_labels.into_iter().flatten().collect();
         attribute_labels.extend(host.desired_metadata().context.parts().map(str::to_owned));
-        if !attribute_labels.is_empty() {
-            host.plan_recursive_change(&path, &attribute_labels.join(" "))?;
+        let description = attribute_labels.join(" ");
+        if !description.is_empty() && !host.summarise_recursive_change(&path, &description) {
+            host.plan_recursive_change(&path, &description)?;
         }
     }
     host.with_path_info(&path, Outcome::new().with("path", lossless_path(&path)))

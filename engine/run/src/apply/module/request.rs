@@ -202,6 +202,10 @@ pub(crate) async fn send_with_journal_step(
             && ctx.run.progress.has_no_possible_effects(),
         observes: is_observed,
         is_only_checked,
+        summarises_trees: matches!(mode, Mode::Plan { .. })
+            && selected_resources.is_none()
+            && guard.is_none()
+            && !ctx.run.options.lists_as_released,
         conditional_task: conditional_task.clone(),
         environment,
         directory: working_directory(ctx, target),

@@ -2,10 +2,10 @@
 //! create.
 
 use crate::Host;
-use crate::files::{Assumption, AssumptionLog, Content, DesiredPath, Entry, display_path};
+use crate::files::{Assumption, AssumptionLog, Content, DesiredPath, Entry};
 use crate::overlay::creators::{HostObject, PossibleEffects};
 use crate::overlay::{AssumedAttributes, Node, NodeKind};
-use protocol::change::{Action, Change, DIRECTORY_CONTENTS_FIELD};
+use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
 use std::collections::HashMap;
@@ -53,35 +53,6 @@ impl Host {
             field.after = Value::unknown(why);
         }
         self.overlay.unknown_content.insert(resolved, why.to_owned());
-        Ok(())
-    }
-
-    /// In a plan, records that the change in `description` is applied to the unknown contents of a
-    /// directory, if an earlier task may populate it and the module is running on assumptions
-    /// ([`Host::with_assumption`]).
-    ///
-    /// # Errors
-    /// Fails on an I/O error.
-    pub fn plan_recursive_change(
-        &mut self,
-        path: &Path,
-        description: &str,
-    ) -> Result<(), ModuleError> {
-        let resolved = self.files().resolve_symlinks(path)?;
-        let Some(creator) = self
-            .overlay
-            .possible_creator_of(HostObject::Path(&resolved.join("*")))
-            .map(str::to_owned)
-            .filter(|_| self.allows_assumptions())
-        else {
-            return Ok(());
-        };
-        let change = Change::new(Action::Update, "directory", display_path(path));
-        self.record_change(change.field(
-            DIRECTORY_CONTENTS_FIELD,
-            Value::unknown(format!("the files that {creator} creates")),
-            description,
-        ));
         Ok(())
     }
 
