@@ -21,7 +21,7 @@ pub(crate) struct Certainty<'a> {
     /// The numbers of known and unknown entries.
     known: usize,
     unknown: usize,
-    /// Entries whose result is known, but which an earlier task may have made unnecessary.
+    /// Edits of files whose content is unknown, which may match nothing.
     tentative: usize,
     /// The other entries that will happen, but with a value that is known only after apply.
     partly_known: usize,
@@ -65,7 +65,7 @@ impl<'a> Certainty<'a> {
         let (mut known, mut tentative, mut partly_known) = (0, 0, 0);
         for entry in rows.filter(|row| !row.is_unknown()).flat_map(PlannedResult::requested_entries)
         {
-            if entry.iter().any(is_tentative) {
+            if entry.iter().any(|change| change.uncertainty_note().is_some()) {
                 tentative += 1;
             } else if entry.iter().any(has_unknown_value) {
                 partly_known += 1;
@@ -108,8 +108,8 @@ impl<'a> Certainty<'a> {
                 if omitted_causes.len() == 1 { " causes" } else { "s cause" }
             ));
         }
-        let may_be_done = if *tentative > 0 {
-            format!("; {tentative} may already be done by then")
+        let may_be_unnecessary = if *tentative > 0 {
+            format!("; {tentative} may need no change")
         } else {
             String::new()
         };
@@ -121,18 +121,13 @@ impl<'a> Certainty<'a> {
         (*known < total).then(|| {
             (
                 format!(
-                    "{known} of {total} entries are certain ({} %){incomplete}{may_be_done}.",
+                    "{known} of {total} entries are certain ({} %){incomplete}{may_be_unnecessary}.",
                     known * 100 / total
                 ),
                 lines,
             )
         })
     }
-}
-
-/// Returns true if a change carries a note that it may already be done.
-fn is_tentative(change: &PlannedChange) -> bool {
-    change.brought_by.is_some() || change.uncertainty_note().is_some()
 }
 
 /// Returns true if a part of a change's name or new values is known only after apply.

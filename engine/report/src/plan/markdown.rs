@@ -32,9 +32,8 @@ pub fn render(plan: &Plan, max_bytes: usize) -> String {
 /// Renders a plan as `render` does, with its origin, counts per group and rule verdicts.
 pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     let outline = Outline::of(overview.plan);
-    let (parts, unchanged_hosts) = outline.render_parts(overview, |task_summary, task, row| {
-        render_task(&outline, task_summary, task, row)
-    });
+    let (parts, unchanged_hosts) = outline
+        .render_parts(overview, |task_summary, task, row| render_task(task_summary, task, row));
     let mut shown = ShownContents::default();
     let sections: Vec<Section> =
         parts.iter().flat_map(|part| render_part(part, &mut shown)).collect();
@@ -48,7 +47,6 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     if has_placeholder(&out) || sections.iter().any(|section| has_placeholder(&section.body)) {
         notes.push(format!("\n{} stands for the name of each host\n", code(HOSTNAME_PLACEHOLDER)));
     }
-    notes.extend(outline.footnotes().map(|note| format!("\n{}\n", escape_inline(&note))));
     let block_budget = max_bytes / 10;
     let blocks = [
         fit::join_items(&notes, block_budget),
@@ -213,7 +211,6 @@ fn format_task_label(task: TaskLabel<'_>) -> String {
 
 /// Renders a task's failure and changes on one host as Markdown list items, one piece per resource.
 fn render_task(
-    outline: &Outline<'_>,
     task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
     row: &PlannedResult,
@@ -246,7 +243,7 @@ fn render_task(
     }
     for entry in outline::display_entries(&row.changes, false) {
         match entry {
-            Entry::Change(change) => write_resource(&mut out, outline, change, row, &suffix),
+            Entry::Change(change) => write_resource(&mut out, change, row, &suffix),
             Entry::Packages(action, packages, dependency_count) => {
                 let names: Vec<String> = packages
                     .iter()
@@ -287,13 +284,7 @@ fn action_verb(action: Action, row: &PlannedResult) -> String {
 
 /// Appends one change as a Markdown list item with its attributes and diffs. `suffix` is text for
 /// the end of its first line.
-fn write_resource(
-    out: &mut Rendered,
-    outline: &Outline<'_>,
-    change: &PlannedChange,
-    row: &PlannedResult,
-    suffix: &str,
-) {
+fn write_resource(out: &mut Rendered, change: &PlannedChange, row: &PlannedResult, suffix: &str) {
     let (mut short_attributes, mut long_attributes, mut diffs) =
         (Vec::new(), String::new(), String::new());
     let mut new_content = None;
@@ -334,13 +325,9 @@ fn write_resource(
         format!(": {}", short_attributes.join(", "))
     };
     let caveat = change.uncertainty_note().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
-    let note = outline
-        .footnote_mark(change)
-        .map(|note| format!(" {}", escape_inline(&note)))
-        .unwrap_or_default();
     let _ = write!(
         out,
-        "- {}{}{name}{caveat}{note}{short}{suffix}\n{script}{diffs}{long_attributes}",
+        "- {}{}{name}{caveat}{short}{suffix}\n{script}{diffs}{long_attributes}",
         action_verb(change.action, row),
         escape_inline(&change.kind)
     );

@@ -191,9 +191,6 @@ pub(crate) struct Outline<'a> {
     /// The prefix to strip from task locations.
     directory: &'a str,
     pub(crate) certainty: Certainty<'a>,
-    /// Things that may create a resource before its task does. Each is printed once, as a numbered
-    /// footnote.
-    footnote_sources: IndexSet<&'a str>,
 }
 
 impl<'a> Outline<'a> {
@@ -209,31 +206,7 @@ impl<'a> Outline<'a> {
     }
 
     fn with_prefix(plan: &'a Plan, directory: &'a str) -> Outline<'a> {
-        let rows =
-            plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
-        let footnote_sources = rows
-            .flat_map(|row| &row.changes)
-            .filter_map(|change| change.brought_by.as_deref())
-            .collect();
-        Outline { plan, directory, certainty: Certainty::of(plan, directory), footnote_sources }
-    }
-
-    /// Returns the footnote mark, such as `[1]`, of a change that an earlier change (`brought_by`),
-    /// such as a package installation, may already make.
-    pub(crate) fn footnote_mark(&self, change: &PlannedChange) -> Option<String> {
-        let number = self.footnote_sources.get_index_of(change.brought_by.as_deref()?)?;
-        Some(format!("[{}]", number + 1))
-    }
-
-    /// Returns the footnotes that the marks of `footnote_mark` refer to.
-    pub(crate) fn footnotes(&self) -> impl Iterator<Item = String> {
-        let note = |(number, source): (usize, &&str)| {
-            format!(
-                "[{}] {source} may do this already; apply then changes only what differs",
-                number + 1
-            )
-        };
-        self.footnote_sources.iter().enumerate().map(note)
+        Outline { plan, directory, certainty: Certainty::of(plan, directory) }
     }
 
     /// Returns a task's name and short `file:line`, for display.

@@ -14,7 +14,7 @@ pub(super) struct ResourceLine<'a> {
     pub(super) names: Vec<&'a str>,
     /// A multi-line command, printed below the line.
     pub(super) script: Option<&'a str>,
-    /// Remarks about the change, such as a footnote that an earlier task may already make it.
+    /// Remarks about the change, such as that it may not be needed.
     pub(super) notes: Vec<String>,
     pub(super) attributes: Attributes,
 }

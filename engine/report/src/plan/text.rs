@@ -178,7 +178,7 @@ pub fn render_reported_changes(plan: &Plan, paint: Paint) -> String {
     render_changes(&Overview::of_plan(plan), &outline, Style::of(paint), LongFiles::Complete)
 }
 
-/// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts
+/// Renders the changes in sections of hosts that share them, followed by notes and the hosts
 /// without changes.
 fn render_changes(
     overview: &Overview<'_>,
@@ -187,7 +187,7 @@ fn render_changes(
     long_files: LongFiles,
 ) -> String {
     let (parts, unchanged_hosts) = outline.render_parts(overview, |task_summary, task, row| {
-        vec![render_task(outline, task_summary, task, row, style)]
+        vec![render_task(task_summary, task, row, style)]
     });
     let mut out = String::new();
     let mut writer = SectionWriter::new(style, long_files);
@@ -215,8 +215,7 @@ fn render_changes(
     let option = if overview.annotations.is_diff { "--diff" } else { "-v" };
     let folding_note =
         writer.has_folded.then(|| format!("Long new files are folded; {option} shows all lines"));
-    let notes: Vec<String> =
-        placeholder_note.into_iter().chain(outline.footnotes()).chain(folding_note).collect();
+    let notes: Vec<String> = placeholder_note.into_iter().chain(folding_note).collect();
     for note in &notes {
         write_prose(&mut out, &style.paint.dim(&escape::escape_single_line(note)));
     }
@@ -321,7 +320,6 @@ pub(super) fn summary_counts(plan: &Plan) -> Vec<String> {
 
 /// Writes a task's changes on one host.
 struct Writer<'a> {
-    outline: &'a Outline<'a>,
     out: Rendered,
     row: &'a PlannedResult,
     margin: usize,
@@ -331,16 +329,14 @@ struct Writer<'a> {
 }
 
 /// Renders a task's failure and changes on one host as indented lines.
-fn render_task<'a>(
-    outline: &'a Outline<'a>,
+fn render_task(
     task_summary: &TaskSummary<'_>,
     task: &PlannedTask,
-    row: &'a PlannedResult,
+    row: &PlannedResult,
     style: Style,
 ) -> Rendered {
     let pending_comment = Some(task_comment(task_summary.task));
     let mut writer = Writer {
-        outline,
         out: Rendered::default(),
         row,
         margin: task_margin(task_summary),
@@ -461,19 +457,13 @@ impl Writer<'_> {
         self.end_line(line);
     }
 
-    /// Returns the remarks that follow a change's name: `(will run)`, an uncertainty note, and a
-    /// footnote mark.
+    /// Returns the remarks that follow a change's name: `(will run)` and an uncertainty note.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
         let will_run = change.action == Action::Run
             && matches!(Kind::of(&change.kind), Kind::Command | Kind::Module)
             && !self.row.is_unknown();
         let caveat = change.uncertainty_note().map(|caveat| format!("({caveat})"));
-        will_run
-            .then(|| "(will run)".to_owned())
-            .into_iter()
-            .chain(caveat)
-            .chain(self.outline.footnote_mark(change))
-            .collect()
+        will_run.then(|| "(will run)".to_owned()).into_iter().chain(caveat).collect()
     }
 
     /// Writes a resource's line with names, notes and short attributes, and below it its script,

@@ -330,13 +330,7 @@ fn build_rows<'a>(
         .filter(|name| !name.is_empty())
         .or_else(subject),
         script: outline::multiline_script(change).map(escape::escape_multiline),
-        reason: reason()
-            .or_else(|| {
-                change
-                    .origin_note()
-                    .map(|mark| Cow::Owned(escape::escape_single_line(&mark).into_owned()))
-            })
-            .or_else(|| change.uncertainty_note().map(Cow::Borrowed)),
+        reason: reason().or_else(|| change.uncertainty_note().map(Cow::Borrowed)),
         cause: cause(),
         is_dependency: change.needed,
         delegate: delegate(),
