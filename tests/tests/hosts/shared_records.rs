@@ -189,7 +189,9 @@ fn a_local_user_needs_roots_part_only_after_using_become() {
         (output.status.code().unwrap(), String::from_utf8_lossy(&output.stderr).into_owned())
     };
     // `plain` cannot use sudo.
-    for command in ["apply --yes --prune plain.yaml", "drift", "history", "undo --yes plain.yaml"] {
+    let apply = "apply --yes plain.yaml";
+    for command in [apply, &format!("{apply} --prune"), "drift", "history", "undo --yes plain.yaml"]
+    {
         let (code, errors) = exit_code("plain", command);
         assert!(code == 0 && !errors.contains("root"), "{command}: {errors}");
     }

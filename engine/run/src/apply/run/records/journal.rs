@@ -267,12 +267,11 @@ impl Run {
         runs
     }
 
-    /// Returns true if a task of the host has the keyword `become`, or may have it once it is included.
+    /// Returns true if a task of the host has the keyword `become`.
     fn plays_may_become(&self, host: &str) -> bool {
         let plays = lock(&self.upcoming_plays);
-        plays.iter().flat_map(|play| play.outline.steps_of(host)).any(|entry| {
-            entry.step.is_include() || entry.step.context.innermost_keyword("become").is_some()
-        })
+        let mut steps = plays.iter().flat_map(|play| play.outline.steps_of(host));
+        steps.any(|entry| entry.step.context.innermost_keyword("become").is_some())
     }
 
     async fn query_root_journal(&self, host: &str, project: &str) -> Result<Vec<String>> {
