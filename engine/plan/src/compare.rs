@@ -147,7 +147,14 @@ pub struct Comparison {
 impl Comparison {
     /// Returns the differences between the saved and the new plan of a host.
     pub fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
-        self.deviations_with_calls((saved, None), (new, &CallIndex::default()), host, true)
+        // Library callers do not pass the annotations.
+        let uses_footprints = !has_unread_file(new, host);
+        self.deviations_with_calls(
+            (saved, None),
+            (new, &CallIndex::default()),
+            host,
+            uses_footprints,
+        )
     }
 
     /// Like `deviations`, and also compares the plans' calls if the saved one records them.
@@ -193,6 +200,16 @@ impl Comparison {
         }
         deviations
     }
+}
+
+/// Returns true if a plan leaves reading a file to the apply. Earlier releases used its present
+/// content, even after a command.
+fn has_unread_file(plan: &Plan, host: &str) -> bool {
+    let tasks = plan.plays.iter().flat_map(|play| &play.tasks);
+    let reads = tasks.filter(|task| playbook::short_name(&task.module) == "slurp");
+    reads
+        .filter_map(|task| task.hosts.get(host))
+        .any(|row| row.status == crate::event::Status::Unknown)
 }
 
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the

@@ -6,10 +6,8 @@ use crate::calls::Grant;
 /// The most that the unlisted changes of a task do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Impact {
-    /// They create or update resources.
+    /// They create or update resources, or destroy those that the plan names for that.
     Converges,
-    /// They remove resources that the plan lists as possible removals.
-    RemovesListed,
     /// They run a command or an external module. Nobody can tell what that destroys.
     RunsProgram,
     /// They remove, replace or downgrade something in a way that the plan does not show.
@@ -46,7 +44,6 @@ pub(super) fn is_allowed(change: UnlistedChange) -> bool {
     let UnlistedChange { entry, call, impact, follows_unlisted_change, is_strict } = change;
     match (impact, call, entry) {
         (Impact::Destroys, ..) => false,
-        (Impact::RemovesListed, Granted(_) | NotRecorded, _) => true,
         _ if is_strict => false,
         (_, Granted(grant), _) if grant >= Grant::DeclaredState => true,
         (_, _, Entry::Unlisted) => impact != Impact::RunsProgram,
@@ -65,7 +62,7 @@ mod tests {
     use super::CallStatus::{Differs, Granted, NotRecorded};
     use super::Entry::{Handler, SkippedProgram, Task, Unlisted};
     use super::Grant::{Arguments, DeclaredState, IfReached, ListedChanges};
-    use super::Impact::{Converges, Destroys, RemovesListed, RunsProgram};
+    use super::Impact::{Converges, Destroys, RunsProgram};
     use super::{UnlistedChange, is_allowed};
 
     #[test]
@@ -74,7 +71,6 @@ mod tests {
         const NEVER: [bool; 3] = [false, false, false];
         const AS_A_CONSEQUENCE: [bool; 3] = [false, true, false];
         const UNLESS_STRICT: [bool; 3] = [true, true, false];
-        const ALWAYS: [bool; 3] = [true, true, true];
         let (reached, unreached) = (Handler { has_calls: true }, Handler { has_calls: false });
         for (entry, call, impact, expected) in [
             (Task, NotRecorded, Converges, NEVER),
@@ -84,9 +80,6 @@ mod tests {
             (Task, Granted(DeclaredState), RunsProgram, UNLESS_STRICT),
             (Task, Granted(DeclaredState), Destroys, NEVER),
             (Task, Granted(Arguments), Destroys, NEVER),
-            (Task, Granted(DeclaredState), RemovesListed, ALWAYS),
-            (Task, NotRecorded, RemovesListed, ALWAYS),
-            (Task, Differs, RemovesListed, NEVER),
             (Task, Granted(IfReached), Converges, UNLESS_STRICT),
             (Task, Granted(IfReached), RunsProgram, AS_A_CONSEQUENCE),
             (SkippedProgram, Granted(IfReached), RunsProgram, UNLESS_STRICT),

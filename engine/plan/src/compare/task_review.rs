@@ -96,7 +96,7 @@ impl TaskReview {
             Some((_, Destruction::Removal))
                 if self.possible_removals.contains(&removal_target(&change.kind, &change.name)) =>
             {
-                Impact::RemovesListed
+                Impact::Converges
             }
             Some(_) => Impact::Destroys,
             None if self.is_downgrade(&Vintage::Current.load_change(change)) => Impact::Destroys,

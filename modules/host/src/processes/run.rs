@@ -171,10 +171,6 @@ impl Host {
                 }
             }
         }
-        let line = command
-            .cwd
-            .iter()
-            .fold(line, |line, directory| format!("{line} {}", directory.display()));
         let possible_effects = [
             (effects.anything, PossibleEffects::Anything),
             (effects.starts && !effects.anything, PossibleEffects::Started),

@@ -9,7 +9,7 @@ use crate::vars::HostScope;
 use plan::event::Notice;
 use protocol::change::Change;
 
-/// Adds a task's `removals` to the plan, if they follow a step with unlisted effects.
+/// Adds a task's `removals` to the plan, if the apply may bring it to its declared state.
 pub(super) fn list(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
@@ -19,7 +19,7 @@ pub(super) fn list(
     let Some(log) = ctx.call_log().filter(|_| !removals.is_empty()) else { return };
     let delegate = changed_delegate(ctx, scope);
     let mut machines = delegate.as_deref().into_iter().chain([ctx.host]);
-    if machines.all(|machine| log.doubts.of_machine(machine).is_none()) {
+    if !machines.any(|machine| log.grants_declared_state(machine)) {
         return;
     }
     let host_redactor = ctx.run.host_secrets.result_redactor(ctx.host);

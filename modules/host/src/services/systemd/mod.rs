@@ -224,7 +224,6 @@ impl Units<'_> {
         matches!(desired.run, None | Some(RunState::Stopped))
             && desired.enabled != Some(true)
             && desired.masked.is_none()
-            && !unit.exists()
             && ["ActiveState", "UnitFileState"].iter().all(|it| unit.property(it).is_empty())
             && unit.properties.get(POSSIBLY_CREATED_BY).is_some_and(is_opaque)
             && overlay.task_that_may_change_unit(name).is_none()
