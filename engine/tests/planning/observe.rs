@@ -199,3 +199,45 @@ fn a_command_with_an_unknown_environment_is_not_observed() {
     check_observed(&project, &[UNKNOWN]);
     assert_eq!(project.lines("out"), ["got 1"]);
 }
+
+#[test]
+fn a_command_that_is_seen_to_write_is_a_pending_change() {
+    let project = Project::with_tasks("\n    - {command: cp new installed, changed_when: false}");
+    project.write("new", "2");
+    let code = if has_sandbox() { 2 } else { 0 };
+    project.run(code, "plan --observe --detailed-exitcode --out plan.json");
+    assert!(!project.path("installed").exists());
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("installed"), ["2"]);
+}
+
+#[test]
+fn a_program_may_read_its_auxiliary_vector_and_try_recent_calls() {
+    const PROGRAM: &str = r#"
+        #include <stdio.h>
+        #include <sys/prctl.h>
+        #include <unistd.h>
+        int main(void) {
+            unsigned long vector[128] = {0};
+            syscall(457 /* statmount */, 0, 0, 0, 0);
+            prctl(0x41555856 /* PR_GET_AUXV */, vector, sizeof vector, 0, 0);
+            for (int at = 0; vector[at]; at += 2)
+                if (vector[at] == 6 /* AT_PAGESZ */ && vector[at + 1] != getpagesize()) return 1;
+            puts("started");
+        }"#;
+    let project = project("debug: {}", "command: ./program");
+    project.write("program.c", PROGRAM);
+    let mut compiler = std::process::Command::new("cc");
+    compiler.args(["-o", "program", "program.c"]).current_dir(project.path(""));
+    assert!(compiler.status().unwrap().success());
+    check_observed(&project, &["\"got started\""]);
+}
+
+#[test]
+fn a_private_project_does_not_hide_its_own_files() {
+    for (private, expected) in [("", "\"got old\""), ("data", UNKNOWN)] {
+        let project = project("debug: {}", "command: cat data/file");
+        std::fs::set_permissions(project.path(private), PermissionsExt::from_mode(0o700)).unwrap();
+        check_observed(&project, &[expected]);
+    }
+}

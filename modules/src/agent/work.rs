@@ -378,6 +378,7 @@ fn execute_request(
         is_result_unused,
         is_before_any_change,
         observes,
+        directory,
         conditional_task,
         is_only_checked,
         summarises_trees,
@@ -412,6 +413,7 @@ fn execute_request(
     host.set_observes_command(
         observes && matches!(mode, Mode::Plan { .. }) && unknown_source.is_none(),
         is_declared_read_only,
+        directory,
     );
     if matches!(mode, Mode::Plan { .. }) && targets.is_none() {
         host.expect_planned_programs();

@@ -86,6 +86,18 @@ impl Host {
         !self.is_open_to_everyone(&resolved, READ) || self.is_private_path(&resolved)
     }
 
+    /// Like `is_private_file`, but a file in the `project` directory is not private merely because the
+    /// whole project is. A playbook can publish such a file with a lookup too.
+    pub(crate) fn is_private_beyond(&mut self, path: &Path, project: Option<&Path>) -> bool {
+        let Some(project) = project.filter(|project| path.starts_with(project)) else {
+            return self.is_private_file(path);
+        };
+        let mut directories = path.ancestors().skip(1).take_while(|above| *above != project);
+        !self.is_open_to_everyone(path, READ)
+            || self.has_hidden_diff(path)
+            || !directories.all(|above| self.is_open_to_everyone(above, SEARCH))
+    }
+
     /// Returns true if a file at this path is private whatever its own mode.
     pub(crate) fn is_private_path(&mut self, resolved: &Path) -> bool {
         self.has_hidden_diff(resolved)

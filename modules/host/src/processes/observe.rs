@@ -42,6 +42,8 @@ pub(crate) struct ObservationState {
     is_enabled: bool,
     /// True for `changed_when: false`.
     is_declared_read_only: bool,
+    /// The playbook's directory, if the task runs on the controller.
+    project: Option<PathBuf>,
     /// The paths at or below which the command was found to write.
     writes: Vec<PathBuf>,
 }
@@ -49,7 +51,13 @@ pub(crate) struct ObservationState {
 impl Host {
     /// Sets whether the current module run may observe its task's command.
     #[doc(hidden)]
-    pub fn set_observes_command(&mut self, is_enabled: bool, is_declared_read_only: bool) {
+    pub fn set_observes_command(
+        &mut self,
+        is_enabled: bool,
+        is_declared_read_only: bool,
+        project: Option<PathBuf>,
+    ) {
+        self.task.observation.project = project;
         self.task.observation.is_declared_read_only = is_declared_read_only;
         self.task.observation.is_enabled = is_enabled;
     }
@@ -291,12 +299,16 @@ impl Host {
         let mut files = seen.reads.iter().filter(|(path, access)| {
             **access == Access::Content && !path.starts_with("/proc") && path.is_file()
         });
+        // The sandbox reports resolved paths.
+        let project = self.task.observation.project.as_ref().and_then(|it| it.canonicalize().ok());
         files.any(|(path, _)| {
             // The copy of a task's script is private, but its text is not.
             let is_source =
                 || std::fs::read(path).is_ok_and(|text| source.as_bytes().ends_with(&text));
             self.holds_secret(path)
-                || self.is_private_file(path) && repeats_file(&output, path) && !is_source()
+                || self.is_private_beyond(path, project.as_deref())
+                    && repeats_file(&output, path)
+                    && !is_source()
         })
     }
 }
