@@ -200,7 +200,7 @@ impl Host {
             self.require_approval()?;
         }
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
-        self.connect_unless_silent(&url_origin(&request.url).to_string(), |host| {
+        self.connect_unless_silent(&url_origin(&request.url), |host| {
             let failure = |error: String| Failure::new(error).with("status", -1);
             (host.http_client)(&request.with_urllib_trust())
                 .map_err(|error| host.defer_failure(failure(error.to_string())))

@@ -292,6 +292,7 @@ impl Files<'_> {
                 directory.display(),
                 other.kind.as_str()
             ))),
+            None if self.host.task.is_check_only => Ok(()),
             None => Err(Failure::new(format!(
                 "cannot write {}: the directory {} does not exist",
                 path.display(),

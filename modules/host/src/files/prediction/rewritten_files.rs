@@ -32,7 +32,7 @@ impl Files<'_> {
     /// Records that a task sets a file's whole content, whatever earlier programs have written there.
     pub(in crate::files) fn settle_content(&mut self, path: &Path) -> Result<(), ModuleError> {
         if !self.host.edits_files() && self.host.overlay.arbitrary_commands().next().is_some() {
-            let resolved = self.resolve(path, true)?;
+            let resolved = self.resolve(path, false)?;
             self.host.overlay.settled.insert(resolved);
         }
         Ok(())
