@@ -2,6 +2,7 @@
   uri:
     url: "{{ zookeeper_dump_url }}"
   register: zookeeper_dump_before
+  check_mode: false
   failed_when: false
 
 - name: Make the server {{ zookeeper_state }}

@@ -18,6 +18,7 @@
   uri:
     url: "{{ zookeeper_admin }}"
   register: zookeeper_before
+  check_mode: false
   failed_when: false
 
 - name: Install ZooKeeper

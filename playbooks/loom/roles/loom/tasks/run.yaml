@@ -2,6 +2,7 @@
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
   register: loom_before
+  check_mode: false
   changed_when: false
   failed_when: false
 
