@@ -9,6 +9,7 @@ mod delegates;
 mod diff;
 mod environment;
 mod escaping;
+mod guarantees;
 mod guesses;
 mod literal_text;
 mod observe;

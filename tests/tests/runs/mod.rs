@@ -4,6 +4,7 @@ mod bus_faults;
 mod canary;
 mod contract;
 mod fresh;
+mod guarantees;
 mod handover;
 mod interrupted;
 mod libraries;
