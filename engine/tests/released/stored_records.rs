@@ -163,6 +163,20 @@ fn a_saved_plan_whose_digest_omits_its_calls_is_applied() {
     assert!(project.lines("settings") == ["x"] && project.path("handled").exists(), "{output}");
 }
 
+/// It lists a change in check mode, each path of a recursive change, and the removal of what a script
+/// may create. It takes a copy after that script as certain.
+#[test]
+fn a_saved_plan_that_guessed_is_applied() {
+    let project = project_from("907c5814/guessing-plan");
+    for name in ["checked", "data/file", "out", "live"] {
+        project.write(name, "old");
+    }
+    let output = project.run(0, "apply plan.json");
+    assert!(!project.path("build.tmp").exists() && project.path("handled").exists(), "{output}");
+    assert_eq!(project.path("data/file").metadata().unwrap().mode() & 0o777, 0o640);
+    assert_eq!(project.lines("checked"), ["old"]);
+}
+
 #[test]
 fn a_pending_handler_belongs_to_the_project_of_its_notifier() {
     let project = project_from("907c5814/pending-handler");
