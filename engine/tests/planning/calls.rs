@@ -199,11 +199,12 @@ fn after_a_command_a_task_restores_what_it_declares() {
 #[test]
 fn the_allowance_covers_no_unlisted_destruction() {
     for task in [
-        "file: {path: stray, state: absent}",
+        "{stat: {path: gone}, register: gone}\n    - {file: {path: stray, state: absent}, when: not gone.stat.exists}",
         "file: {path: current, src: x, state: link, force: true}",
     ] {
         let project = disturbed_project(&format!("\n    - {task}"));
-        project.write("installer", "echo precious > stray; rm current; echo precious > current");
+        project
+            .write("installer", "echo precious > stray; rm gone current; echo precious > current");
         std::os::unix::fs::symlink("x", project.path("current")).unwrap();
         project.run(0, "plan --out plan.json");
         project.run(5, "apply plan.json");
@@ -378,16 +379,19 @@ fn a_lookup_that_may_find_nothing_may_fail() {
 }
 
 #[test]
-fn a_missing_file_is_removed_only_after_a_command_that_names_it() {
-    for (earlier, is_listed) in [
-        ("command: xargs -a default.list", false),
-        ("user: {name: 'a{{ probe.stdout }}'}", false),
-        ("command: xargs -a list default.conf", true),
+fn a_missing_file_is_only_a_possible_removal_after_any_step() {
+    for earlier in [
+        "command: xargs -a default.list",
+        "user: {name: 'a{{ probe.stdout }}'}",
+        "command: xargs -a list default.conf",
     ] {
         let removal = "file: {path: '{{ playbook_dir }}/default.conf', state: absent}";
         let project = Project::with_tasks(&format!("{PROBE}\n    - {earlier}\n    - {removal}"));
         let plan = project.run(0, "plan");
-        assert_eq!(plan.contains("- file "), is_listed, "{plan}");
+        assert!(
+            plan.contains("Removes, if an earlier step") && !plan.contains("- file "),
+            "{plan}"
+        );
     }
 }
 

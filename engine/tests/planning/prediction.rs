@@ -215,7 +215,7 @@ fn changes_made_by_the_plan_itself_do_not_make_it_stale() {
 }
 
 #[test]
-fn only_a_related_command_makes_a_file_uncertain() {
+fn a_file_after_a_command_has_a_certain_end_state() {
     let project = Project::with_tasks(
         "
     - command: logger shop.conf motd-is-unrelated
@@ -224,16 +224,7 @@ fn only_a_related_command_makes_a_file_uncertain() {
     - file: {path: never, state: absent}",
     );
     let plan = project.run(0, "plan");
-    assert!(
-        plan.contains("+ file shop.conf [1]")
-            && plan.contains("+ file motd  ")
-            && !plan.contains("never"),
-        "{plan}"
-    );
-    assert!(
-        plan.contains("2 of 3 entries are certain (66 %); 1 may already be done by then."),
-        "{plan}"
-    );
+    assert!(plan.contains("Plan: 1 host, 2 to create, 1 to run.\n\n"), "{plan}");
 }
 
 #[test]
@@ -253,7 +244,7 @@ fn removing_an_unknown_path_keeps_new_files_certain() {
     - copy: {dest: new, content: text}",
     );
     let plan = plan_and_apply(&project);
-    assert!(plan.contains("+ file new") && !plan.contains("may do this already"), "{plan}");
+    assert!(plan.contains("+ file new"), "{plan}");
 }
 
 #[test]
@@ -291,7 +282,7 @@ fn parent_directories_that_an_installer_may_not_create_are_listed() {
         );
         project.write("install.sh", script);
         let plan = plan_and_apply(&project);
-        assert!(plan.contains("shop [1]") && plan.contains("shop/keys, "), "{script}\n{plan}");
+        assert!(plan.contains("shop, ") && plan.contains("shop/keys  "), "{script}\n{plan}");
     }
 }
 

@@ -38,7 +38,12 @@ fn modules_are_planned_after_other_changes() {
         ));
         let plan = project.run(0, "plan --out plan.json");
         assert!(plan.contains("green") && !plan.contains("Unchanged"), "{plan}");
-        assert_eq!(plan.contains("an earlier change may do this"), is_provisional, "{plan}");
+        let saved = project.lines("plan.json").concat();
+        assert_eq!(
+            saved.contains(r#""brought_by": "an earlier change""#),
+            is_provisional,
+            "{saved}"
+        );
         assert_eq!(project.lines("colour"), ["red"]);
         project.run(0, "apply plan.json");
         assert_eq!(project.lines("colour"), ["green"]);

@@ -1,6 +1,6 @@
 //! Even if the host is altered between plan and apply, or during the apply, no unreviewed change is
 //! made: none at all under `--strict`, and otherwise only those that the apply reports, which remove
-//! nothing.
+//! only what the plan lists as a possible removal.
 //!
 //! The oracle is an undisturbed apply of the same playbook. A script runs before each task: it
 //! copies the host's directory, may alter the original, and copies it again. Comparing consecutive
@@ -86,7 +86,7 @@ fn planned_project(seed: u64) -> Project {
     for number in 0..TASKS {
         project.write(&format!("host/c{number}"), ["conditional\n", "other\n"][number % 2]);
     }
-    project.run(0, "plan -i hosts --out plan.json");
+    project.write("plan.txt", project.run(0, "plan -i hosts --out plan.json"));
     project
 }
 
@@ -145,10 +145,18 @@ fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
         let uses = output.split_once("Not in the plan, but").map_or("", |(_, uses)| uses);
         assert!(strict.is_empty() || uses.is_empty(), "seed {seed}\n{output}");
         allowed += usize::from(!uses.is_empty());
+        let plan = project.lines("plan.txt");
         let is_reported = |(task, name, _, _, new): &Transition| {
             let is_command =
                 *name == format!("ran-{task}") && uses.contains(&format!("mark {task}"));
-            new != "missing" && (is_command || uses.contains(&format!("host/{name}:")))
+            let lists_removal = |line: &String| {
+                line.starts_with("Removes, if") && line.contains(&format!("host/{name}"))
+            };
+            let is_used = is_command || uses.contains(&format!("host/{name}:"));
+            // After a script, `find` may return any file.
+            let removes_found = |line: &String| line.contains("? file (known after apply)");
+            new == "missing" && name == "stray" && plan.iter().any(removes_found)
+                || is_used && (new != "missing" || plan.iter().any(lists_removal))
         };
         let made = transitions(&project);
         let unreviewed: Vec<&Transition> =

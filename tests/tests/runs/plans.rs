@@ -461,7 +461,7 @@ fn a_saved_plan_applies_to_files_that_do_not_bear_their_package_name() {
         let plan =
             engine(&[&["plan", "-i", "hosts.yaml", "--out", "plan.json"][..], options].concat());
         for text in ["+ file /etc/ufw/applications.d/shop", "- file /var/www/html/index.html"] {
-            assert!(plan.contains(text) && !plan.contains("never.list"), "{plan}");
+            assert!(plan.contains(text) && !plan.contains("- file /etc/apt"), "{plan}");
         }
     }
     engine(&["apply", "plan.json"]);

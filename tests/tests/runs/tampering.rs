@@ -91,7 +91,7 @@ fn no_unreviewed_change_is_made_to_packages_or_services() {
     let engine = |args: &[&str]| Program::engine(args, directory.path(), directory.path()).run();
     let plan = || {
         hosts.sh(0, RESET);
-        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0);
+        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0).out
     };
     let (mut refused, mut allowed) = (0, 0);
     for seed in 0..SEEDS {
@@ -101,7 +101,8 @@ fn no_unreviewed_change_is_made_to_packages_or_services() {
         engine(&["apply", "--yes", "plan.json"]).expect_exit(0);
         let reviewed = transitions(&hosts);
 
-        plan();
+        let shown = plan();
+        let possible_removals = shown.lines().find(|line| line.starts_with("Removes, if"));
         for task in 0..TASKS {
             let [first, second] = [(); 2].map(|()| TAMPERINGS[below(&mut state, TAMPERINGS.len())]);
             hosts.sh(0, &format!("echo '{first}; {second}' >/srv/toys/tamper-{task}"));
@@ -111,8 +112,11 @@ fn no_unreviewed_change_is_made_to_packages_or_services() {
         let run = engine(&arguments[..3 + usize::from(is_strict)]);
         let uses = run.err.split_once("Not in the plan, but").map_or("", |(_, uses)| uses);
         for (task, resource, came) in transitions(&hosts).difference(&reviewed) {
-            let is_removal = !came && resource.starts_with("package");
-            let is_allowed = !is_strict && !is_removal && uses.contains(&format!("{resource}:"));
+            let is_unlisted_removal = !came
+                && resource.starts_with("package")
+                && possible_removals.is_none_or(|line| !line.contains(resource));
+            let is_allowed =
+                !is_strict && !is_unlisted_removal && uses.contains(&format!("{resource}:"));
             assert!(is_allowed, "seed {seed}, task {task}: {resource}\n{}", run.err);
         }
         refused += usize::from(run.err.contains("was stopped before a change"));
