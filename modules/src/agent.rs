@@ -369,7 +369,6 @@ fn route_messages(
             ToAgent::SmallBlobs(all) => blobs.send(Delivery::SmallBlobs(all)).ok(),
             ToAgent::ClaimedArchives(keys) => blobs.send(Delivery::ClaimedArchives(keys)).ok(),
             ToAgent::Archive(contents) => blobs.send(Delivery::Archive(contents)).ok(),
-            ToAgent::PackageFiles(all) => blobs.send(Delivery::PackageFiles(all)).ok(),
             // Respond immediately: the requesting host is waiting in the middle of a task, and this
             // host may be too.
             ToAgent::FindPackageFiles(names) => {

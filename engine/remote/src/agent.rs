@@ -12,7 +12,7 @@ use super::bootstrap::AgentProcess;
 use super::compression::{Compression, Link};
 use super::contents::ContentStore;
 use super::frames::{read_frame, write_frames};
-use super::package_files::PackageLists;
+use super::package_archives::SharedArchives;
 use super::startup::sealing;
 use approvals::Approvals;
 use host::RollbackState;
@@ -23,7 +23,7 @@ use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{Ledger, Run};
 use protocol::messages::{
-    self, AppliedPlanRecord, JournalStep, LockResponse, PackageFiles, PendingHandler, RunIdentity,
+    self, AppliedPlanRecord, JournalStep, LockResponse, PendingHandler, RunIdentity,
 };
 use protocol::wire::{Completion, FromAgent, HandlerQuery, Hello, Notification, Request, ToAgent};
 use reader::{Reader, exit_error};
@@ -141,7 +141,7 @@ impl Agent {
         host: &str,
         mut started: AgentProcess,
         contents: Arc<ContentStore>,
-        packages: Arc<PackageLists>,
+        packages: Arc<SharedArchives>,
         callbacks: Callbacks,
     ) -> Result<Agent> {
         let mut key = None;
@@ -466,14 +466,6 @@ impl Agent {
         });
     }
 
-    /// Returns the file lists of those of these packages that are installed on the host.
-    pub(crate) async fn package_files(&self, names: Vec<String>) -> Result<Vec<PackageFiles>> {
-        match self.query_agent(&ToAgent::FindPackageFiles(names)).await? {
-            FromAgent::PackageFiles(files) => Ok(files),
-            _ => Err(agent_exited_error()),
-        }
-    }
-
     /// Sends a message other than a module request, and waits for the agent's reply.
     async fn query_agent(&self, message: &ToAgent) -> Result<FromAgent> {
         self.send_query(message).await?.receive().await
@@ -490,8 +482,7 @@ impl Agent {
             if let Some(end) = &pending.exit_error {
                 return Err(end.clone());
             }
-            let is_immediate =
-                matches!(message, ToAgent::FindPackageFiles(_) | ToAgent::RollBackAccess(_));
+            let is_immediate = matches!(message, ToAgent::RollBackAccess(_));
             let queue =
                 if is_immediate { &mut pending.immediate_queries } else { &mut pending.queries };
             queue.push_back(reply);

@@ -15,7 +15,7 @@ use host::{Output, RollbackState};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
-use protocol::messages::{self, AppliedPlanRecord, PackageFiles, RunIdentity, UndeclaredResources};
+use protocol::messages::{self, AppliedPlanRecord, RunIdentity, UndeclaredResources};
 use protocol::unstable::name_service::{self, Key};
 use protocol::wire::{Completion, LedgerQuery, Mode, Operation, Request, ToAgent};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -220,19 +220,6 @@ impl Host {
         project: &str,
     ) -> Result<Vec<String>> {
         self.agent(shared, self.become_user(user)).await?.interrupted_runs(project).await
-    }
-
-    /// Returns the file lists of those of these packages that are installed, from any agent that
-    /// runs or is starting. Empty if there is none.
-    pub(crate) async fn package_files(&self, names: &[String]) -> Vec<PackageFiles> {
-        // Package file lists are world-readable, so any agent will do.
-        let slots: Vec<_> = self.agents().values().cloned().collect();
-        for slot in slots {
-            if let Some(agent) = slot.wait().await.filter(|agent| agent.is_alive()) {
-                return agent.package_files(names.to_vec()).await.unwrap_or_default();
-            }
-        }
-        Vec::new()
     }
 
     /// Records on the host that a run applies a saved plan. If another run has applied it already,

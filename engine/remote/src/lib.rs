@@ -12,7 +12,7 @@ mod handler_records;
 mod host;
 mod hosts;
 mod logins;
-mod package_files;
+mod package_archives;
 mod pending_handlers;
 mod raw;
 mod restart;
@@ -48,7 +48,7 @@ pub(crate) use host::current_user_name;
 use hosts::Hosts;
 use language::diagnostic::{Diagnostic, Result};
 use logins::Logins;
-use package_files::PackageLists;
+use package_archives::SharedArchives;
 use pending_handlers::PendingHandlers;
 pub use program::AGENT_BUILD_ID;
 use program::Program;
@@ -92,7 +92,7 @@ pub(crate) struct Shared {
     hosts: Mutex<Hosts>,
     /// The message bus, if hosts are not reached directly.
     bus: OnceLock<Arc<Bus>>,
-    packages: Arc<PackageLists>,
+    packages: Arc<SharedArchives>,
     callbacks: Callbacks,
 }
 
@@ -156,7 +156,7 @@ impl Remotes {
     }
     fn build(contents: Arc<ContentStore>, program: Program) -> Remotes {
         Remotes {
-            shared: Arc::new_cyclic(|shared| Shared {
+            shared: Arc::new(Shared {
                 contents,
                 program,
                 connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
@@ -169,7 +169,7 @@ impl Remotes {
                 become_lookup: Mutex::default(),
                 hosts: Mutex::default(),
                 bus: OnceLock::new(),
-                packages: Arc::new(PackageLists::new(shared.clone())),
+                packages: Arc::default(),
                 callbacks: Callbacks::default(),
             }),
         }

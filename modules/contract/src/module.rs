@@ -50,9 +50,6 @@ impl Module {
         match attempt(host) {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
-                if self.effects == Effects::Local {
-                    host.warn_of_unpackaged_path(&attempt);
-                }
                 let assumed_outcome = self
                     .foresight
                     .assumption()
@@ -63,24 +60,20 @@ impl Module {
             Err(ModuleError::Failed(failure))
                 if self.foresight != Foresight::Reads || self.effects == Effects::Local =>
             {
-                match host.reason_failure_is_uncertain(&attempt) {
-                    Some(why) => Err(ModuleError::Unknown(why)),
-                    None if host.is_failure_a_guess(&attempt) => {
-                        let why = format!(
-                            "fails unless an earlier package or command prevents that: {}",
-                            failure.message
-                        );
-                        let assumed_outcome = self.foresight.assumption().and_then(|assumption| {
-                            host.with_paths_from_packages(assumption, &attempt)
-                        });
-                        let Some(outcome) = assumed_outcome else {
-                            return Err(ModuleError::Unknown(why));
-                        };
-                        host.warn(why);
-                        Ok(outcome)
-                    }
-                    None => Err(ModuleError::Failed(failure)),
+                if host.reason_failure_is_uncertain(&attempt).is_none() {
+                    return Err(ModuleError::Failed(failure));
                 }
+                let why =
+                    format!("fails unless an earlier step prevents that: {}", failure.message);
+                // A package may have files outside the usual directories.
+                let assumption = self.foresight.assumption();
+                let assumed_outcome =
+                    assumption.filter(|_| host.overlay().installs_packages()).and_then(|it| {
+                        host.assuming_any_effects(|host| host.with_assumption(it, &attempt)).ok()
+                    });
+                let Some(outcome) = assumed_outcome else { return Err(ModuleError::Unknown(why)) };
+                host.warn(why);
+                Ok(outcome)
             }
             first => first,
         }

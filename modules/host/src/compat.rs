@@ -7,6 +7,7 @@ mod http_error;
 // Only Clippy warns, so that other programs that deny warnings still build.
 #[cfg_attr(clippy, deprecated)]
 mod methods;
+pub(crate) mod possible_effects;
 pub(crate) mod requests;
 
 pub use crate::accounts::lookup as names;

@@ -101,7 +101,7 @@ pub trait BlobSource: Send {
     /// the next entries can be prefetched. `None` stops prefetching.
     fn read_along(&mut self, _position: Option<(&Listing, usize)>) {}
 
-    /// Returns the files that these packages have on other hosts of the run.
+    /// Never called. Released implementations override it.
     fn package_files(&mut self, _names: Vec<String>) -> Vec<PackageFiles> {
         Vec::new()
     }

@@ -2,22 +2,17 @@
 
 pub mod assumptions;
 pub mod creators;
-mod footprints;
+pub(crate) mod footprint;
 pub(crate) mod influence;
-mod package_archive;
 pub(crate) mod package_contents;
-mod package_lists;
-mod package_names;
 pub(crate) mod path_serialization;
 mod reads;
 mod searches;
 mod units;
 
 use crate::large_content::LargeContent;
-use creators::{CreatorQuery, HostObject, PossibleCreator, PossibleEffects, likeliest_package};
-use package_archive::files_of_archive;
-pub(crate) use package_lists::{FileLists, dnf_cache_dir, is_dnf5, private_dnf_cache};
-pub(crate) use package_names::{MatchStrength, PackageName, ProvidingPackage};
+use creators::HostObject;
+use footprint::{Footprint, Step};
 use protocol::change::{Change, PACKAGE_LISTS};
 use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
@@ -40,9 +35,8 @@ pub struct Overlay {
     /// The known parts of the SELinux contexts of `nodes`. Empty on a host without SELinux.
     #[serde(with = "path_serialization::map")]
     pub(crate) contexts: BTreeMap<PathBuf, [Option<String>; 4]>,
-    /// Paths that were removed or created as empty directories, each with the length of
-    /// `possible_creators` at that time. Anything at or below such a path that the plan does not
-    /// contain can only come from a later action in `possible_creators`.
+    /// Paths that were removed or created as empty directories, each with the number of `steps` at
+    /// that time. Anything below them that the plan does not contain can only come from a later step.
     #[serde(with = "path_serialization::map")]
     pub(crate) emptied_paths: BTreeMap<PathBuf, usize>,
     /// The paths in `emptied_paths` that are only presumed to be new and empty, since an earlier
@@ -54,17 +48,16 @@ pub struct Overlay {
     /// Paths whose content is unknown until apply, each with a noun phrase for what it depends on.
     #[serde(with = "path_serialization::map")]
     pub(crate) unknown_content: BTreeMap<PathBuf, String>,
-    /// Planned actions whose effects are not fully known, in order. A missing object is unknown if
-    /// one of them may create it.
-    pub(crate) possible_creators: Vec<PossibleCreator>,
+    /// The steps that may do more than the overlay shows, in order.
+    pub(crate) steps: Vec<Step>,
     /// The files whose whole content a task has set since the last opaque step.
     #[serde(with = "path_serialization::set")]
     pub(crate) settled: BTreeSet<PathBuf>,
     /// The planned actions that may alter what a later command reads.
     pub(crate) pending: influence::PendingActions,
-    /// If true, lookups also allow for files that services create when they start.
+    /// True while a task that has failed is planned again, as if each step could create anything.
     #[serde(skip)]
-    pub(crate) includes_service_files: bool,
+    pub(crate) assumes_any_effects: bool,
     /// The cached results of searches since the last change.
     #[serde(skip)]
     pub(crate) searches: Vec<searches::CachedSearch>,
@@ -167,25 +160,12 @@ impl Overlay {
         self.states.insert((kind.to_string(), name.to_string()), state);
     }
 
-    /// Records a planned action whose effects are not fully known, such as a command or a package
-    /// install. `description` names it in messages.
-    pub fn add_possible_creator(
-        &mut self,
-        description: impl Into<String>,
-        effects: PossibleEffects,
-    ) {
-        if matches!(effects, PossibleEffects::Anything) {
-            self.settled.clear();
-        }
-        self.possible_creators.push(PossibleCreator { description: description.into(), effects });
-    }
-
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes`
     /// are the overlay and the changes if it runs; `description` names it in messages.
     pub fn merge_uncertain(&mut self, after: Overlay, changes: &[Change], description: &str) {
         self.pending.merge(after.pending);
-        for creator in after.possible_creators.into_iter().skip(self.possible_creators.len()) {
-            self.add_possible_creator(description, creator.effects);
+        for step in after.steps.into_iter().skip(self.steps.len()) {
+            self.add_step(description, step.footprint);
         }
         for path in after.unknown_content.into_keys() {
             self.unknown_content.entry(path).or_insert_with(|| description.to_owned());
@@ -199,153 +179,24 @@ impl Overlay {
                 Kind::PackageLists => {
                     self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true))
                 }
-                Kind::User | Kind::Group => self.add_possible_creator(
-                    description,
-                    PossibleEffects::Account(change.name.clone()),
-                ),
+                Kind::User => {
+                    // No change lists a new user's home directory.
+                    let is_new = |path: &&PathBuf| !self.emptied_paths.contains_key(*path);
+                    let paths = after.emptied_paths.keys().filter(is_new).cloned().collect();
+                    self.add_step(description, Footprint::Only { paths, has_objects: true });
+                }
                 Kind::Unit => self.mark_changed_unit_unknown(change, description),
                 Kind::Command => self.mark_stopped_units_unknown(&change.name, description),
-                // Its `PossibleCreator` was already added above.
+                // Its step was already added above.
                 Kind::Package => {}
-                _ => self.add_possible_creator(description, PossibleEffects::Other),
+                _ => self.add_step(description, Footprint::OBJECTS),
             }
         }
-    }
-
-    /// Lets every planned action create anything, because its predicted effects are only a guess.
-    pub(crate) fn widen_possible_creators(&mut self) {
-        for creator in &mut self.possible_creators {
-            if matches!(creator.effects, PossibleEffects::Package(_) | PossibleEffects::Paths(_)) {
-                creator.effects = PossibleEffects::Anything;
-            }
-        }
-    }
-
-    /// Returns the description of an earlier planned action that may create `object`, which the
-    /// host lacks. `None` means it will still be missing.
-    pub fn possible_creator_of(&self, object: HostObject<'_>) -> Option<&str> {
-        match object {
-            HostObject::Path(path) => self
-                .creator_since(self.first_relevant_creator_index(path), object)
-                .or_else(|| self.package_in_presumed_directory(path)),
-            _ => self.creator_since(0, object),
-        }
-    }
-
-    /// Returns the package that may create `path` in a directory that is only presumed to be new.
-    fn package_in_presumed_directory(&self, path: &Path) -> Option<&str> {
-        let is_presumed = |at: &&Path| self.presumed_empty.contains(*at);
-        path.ancestors().skip(1).find(is_presumed)?;
-        let certain = path.ancestors().filter(|at| !is_presumed(at));
-        let first_index = certain.filter_map(|at| self.emptied_paths.get(at)).max();
-        let creators = self.possible_creators.get(first_index.copied().unwrap_or_default()..)?;
-        likeliest_package(creators, &CreatorQuery::of(HostObject::Path(path)))
-    }
-
-    /// Returns the index of the first action in `possible_creators` that may have created `path`.
-    /// Actions are irrelevant if the plan later removed the path or an ancestor, or created it as
-    /// an empty directory.
-    fn first_relevant_creator_index(&self, path: &Path) -> usize {
-        path.ancestors()
-            .filter_map(|at| self.emptied_paths.get(at))
-            .max()
-            .copied()
-            .unwrap_or_default()
-    }
-
-    /// Returns true if the plan installs a package, which may create services and accounts of any
-    /// name.
-    pub fn installs_packages(&self) -> bool {
-        self.possible_creators
-            .iter()
-            .any(|creator| matches!(creator.effects, PossibleEffects::Package(_)))
     }
 
     /// Returns the paths at which the plan creates, changes or removes something.
     pub fn changed_paths(&self) -> impl Iterator<Item = &Path> {
         self.nodes.keys().chain(self.unknown_content.keys()).map(PathBuf::as_path)
-    }
-
-    /// Returns the description of the earlier planned package that most likely provides `object`.
-    pub(crate) fn package_providing(&self, object: HostObject<'_>) -> Option<&str> {
-        likeliest_package(&self.possible_creators, &CreatorQuery::of(object))
-    }
-
-    /// Returns the description of a planned action that may create `object`, skipping the actions
-    /// before `first_index`. Prefers one with known effects to an arbitrary command.
-    fn creator_since(&self, first_index: usize, object: HostObject<'_>) -> Option<&str> {
-        let query = CreatorQuery::of(object);
-        let mut creators =
-            self.possible_creators.get(first_index..).unwrap_or_default().iter().filter(
-                |creator| {
-                    let service_may_create = self.includes_service_files
-                        && matches!(
-                            (&creator.effects, object),
-                            (PossibleEffects::Started, HostObject::Path(_) | HostObject::Other)
-                        );
-                    service_may_create || creator.effects.may_create(&query)
-                },
-            );
-        let first = creators.next()?;
-        // An action known to create such objects is a better explanation than an arbitrary command.
-        let most_specific = std::iter::once(first)
-            .chain(creators)
-            .find(|creator| !matches!(creator.effects, PossibleEffects::Anything))
-            .unwrap_or(first);
-        let likeliest = || {
-            likeliest_package(self.possible_creators.get(first_index..).unwrap_or_default(), &query)
-        };
-        let is_package = matches!(most_specific.effects, PossibleEffects::Package(_));
-        is_package.then(likeliest).flatten().or(Some(&most_specific.description))
-    }
-
-    /// Returns the descriptions of the earlier planned commands that may have any effect.
-    pub(crate) fn arbitrary_commands(&self) -> impl Iterator<Item = &str> {
-        self.possible_creators
-            .iter()
-            .filter(|creator| matches!(creator.effects, PossibleEffects::Anything))
-            .map(|creator| creator.description.as_str())
-    }
-
-    /// Returns the description of an earlier planned action that may create an object that a task
-    /// needs. Unlike `possible_creator_of`, it accepts any package for a user, unit or program,
-    /// because packages can give those any name.
-    pub(crate) fn provider_of(&self, object: HostObject<'_>) -> Option<&str> {
-        match object {
-            HostObject::Path(_) => self.possible_creator_of(object),
-            _ => self
-                .writer_of_unit_file(object)
-                .or_else(|| self.possible_creator_of(object))
-                .or_else(|| self.possible_creator_of(HostObject::Other)),
-        }
-    }
-
-    /// If `object` is a unit, returns the description of the task that may write its file.
-    fn writer_of_unit_file(&self, object: HostObject<'_>) -> Option<&str> {
-        let HostObject::Unit(name) = object else { return None };
-        let is_its_file = |path: &Path| {
-            path.iter().any(|part| part == "systemd" || part == "init.d")
-                && creators::is_unit_file_of(path, name)
-        };
-        let mut files = self.unknown_content.iter();
-        files.find(|(path, _)| is_its_file(path)).map(|(_, description)| description.as_str())
-    }
-
-    /// Returns true if the plan starts a service, which may create its own files.
-    pub(crate) fn starts_any_service(&self) -> bool {
-        self.possible_creators
-            .iter()
-            .any(|creator| matches!(creator.effects, PossibleEffects::Started))
-    }
-
-    /// Marks the directories that the plan has created as only presumed to be new and empty, unless
-    /// they are in `previously_emptied`, an earlier snapshot of `emptied_paths`.
-    pub(crate) fn presume_new_since(&mut self, previously_emptied: &BTreeMap<PathBuf, usize>) {
-        let is_new = |path: &&PathBuf| {
-            !previously_emptied.contains_key(*path)
-                && matches!(self.nodes.get(*path), Some(Some(_)))
-        };
-        self.presumed_empty.extend(self.emptied_paths.keys().filter(is_new).cloned());
     }
 
     /// Returns true if the plan has not changed anything yet, so that later tasks will find the
@@ -354,14 +205,14 @@ impl Overlay {
         self.nodes.is_empty()
             && self.states.is_empty()
             && self.unknown_content.is_empty()
-            && self.possible_creators.is_empty()
+            && self.steps.is_empty()
     }
 
     /// Returns true if a user that the host lacks may exist at this point, because the plan creates
     /// it or an earlier action may have.
     pub fn may_have_user(&self, name: &str) -> bool {
         self.state("user", name).is_some_and(|state| !is_absent(state))
-            || self.provider_of(HostObject::User(name)).is_some()
+            || self.possible_creator_of(HostObject::User(name)).is_some()
     }
 
     /// Returns true if the plan may change SSH login access or the SSH port, through keys, the sshd
@@ -371,7 +222,7 @@ impl Overlay {
             path.starts_with("/etc/ssh")
                 || path.iter().any(|name| name == ".ssh" || name == "ssh.socket.d")
         };
-        self.nodes.keys().any(affects_login) || self.arbitrary_commands().next().is_some()
+        self.nodes.keys().any(affects_login) || self.last_opaque_step().is_some()
     }
 
     /// Returns the home directory of a user that this plan creates, if it is known.
@@ -427,10 +278,10 @@ impl Overlay {
         match node.kind {
             NodeKind::Kept => {}
             NodeKind::Directory => {
-                if self.may_be_package_directory(&path) {
+                if self.may_have_filled(&path) {
                     self.presumed_empty.insert(path.clone());
                 }
-                self.emptied_paths.insert(path.clone(), self.possible_creators.len());
+                self.emptied_paths.insert(path.clone(), self.steps.len());
             }
             NodeKind::File(_) | NodeKind::Sent { .. } | NodeKind::Link(_) => {
                 drop(self.unknown_content.remove(&path))
@@ -460,7 +311,7 @@ impl Overlay {
         self.nodes.insert(path.to_path_buf(), None);
         self.unknown_content.retain(|other, _| !other.starts_with(path));
         self.presumed_empty.retain(|other| !other.starts_with(path));
-        self.emptied_paths.insert(path.to_path_buf(), self.possible_creators.len());
+        self.emptied_paths.insert(path.to_path_buf(), self.steps.len());
     }
 
     /// Returns a directory's entry names: the real ones in `names_on_disk`, with the plan's
@@ -542,13 +393,13 @@ mod tests {
         let mut overlay = Overlay::default();
         overlay.remove(Path::new("/a"));
         assert_eq!(maker_of(&overlay, "/a"), None);
-        overlay.add_possible_creator("make a", PossibleEffects::Anything);
+        overlay.add_step("make a", Footprint::Anything);
         assert_eq!(maker_of(&overlay, "/a").as_deref(), Some("make a"));
         overlay.remove(Path::new("/a"));
         assert_eq!(maker_of(&overlay, "/a"), None);
         overlay.insert("/a".into(), node(NodeKind::Directory));
         assert_eq!(maker_of(&overlay, "/a/b"), None);
-        overlay.add_possible_creator("fill a", PossibleEffects::Anything);
+        overlay.add_step("fill a", Footprint::Anything);
         assert_eq!(
             maker_of(&overlay, "/a/b").as_deref(),
             Some("fill a"),
@@ -557,22 +408,12 @@ mod tests {
     }
 
     #[test]
-    fn known_creator_is_reported() {
-        let mut overlay = Overlay::default();
-        overlay.add_possible_creator("fetch all", PossibleEffects::Anything);
-        overlay
-            .add_possible_creator("make b", PossibleEffects::Paths(BTreeSet::from(["/b".into()])));
-        assert_eq!(maker_of(&overlay, "/b/c").as_deref(), Some("make b"));
-        assert_eq!(maker_of(&overlay, "/a").as_deref(), Some("fetch all"));
-    }
-
-    #[test]
     fn other_attributes_make_nothing_certain() {
         let mut overlay = Overlay::default();
         overlay.insert("/a".into(), node(NodeKind::Directory));
         overlay.insert("/f".into(), node(NodeKind::File("x".into())));
         overlay.unknown_content.insert("/f".into(), "the task `Edit`".to_owned());
-        overlay.add_possible_creator("fill a", PossibleEffects::Anything);
+        overlay.add_step("fill a", Footprint::Anything);
         overlay.set_attributes("/a".into(), node(NodeKind::Directory));
         overlay.set_attributes("/f".into(), node(NodeKind::File("x".into())));
         assert_eq!(maker_of(&overlay, "/a/b").as_deref(), Some("fill a"));
@@ -589,7 +430,7 @@ mod tests {
         assert!(overlay.may_have_user("app") && !overlay.may_have_user("db"));
         overlay.set_state("user", "app", Value::Null);
         assert!(!overlay.may_have_user("app"));
-        overlay.add_possible_creator("the package db", PossibleEffects::Anything);
+        overlay.add_step("the package db", Footprint::Anything);
         assert!(overlay.may_have_user("db"));
     }
 

@@ -1,6 +1,6 @@
 //! Records the changes that a module run makes and the resources that it manages.
 
-use crate::overlay::creators::PossibleEffects;
+use crate::overlay::footprint::Footprint;
 use crate::state_files::pending_handlers;
 use crate::{Host, normalize_path};
 use protocol::change::{Action, Change};
@@ -325,10 +325,8 @@ impl Host {
             self.overlay.reads.stop();
         }
         if !self.live && change.starts_service() {
-            self.overlay.add_possible_creator(
-                format!("the {} {}", change.kind, change.name),
-                PossibleEffects::Started,
-            );
+            self.overlay
+                .add_step(format!("the {} {}", change.kind, change.name), Footprint::SERVICE);
         }
         self.changes.pending.push(change);
     }

@@ -75,9 +75,7 @@ pub enum ToAgent {
     Approval(bool),
     /// The response to `NeedLaterPackages`.
     LaterPackages(Vec<String>),
-    /// The file lists of the requested packages, from other hosts of the run.
-    PackageFiles(Vec<PackageFiles>),
-    /// Return the file lists of these installed packages immediately.
+    /// Return the file lists of these installed packages immediately. Only released controllers ask.
     FindPackageFiles(Vec<String>),
     /// The response to `ClaimArchives`: the keys of the archives that this agent is to read.
     ClaimedArchives(Vec<String>),
@@ -201,9 +199,6 @@ pub enum FromAgent {
     },
     /// A plan can resolve the packages of later tasks together with those of the current one.
     NeedLaterPackages,
-    /// A plan installs these packages, and their file lists are not available on this host. Another
-    /// host may have them.
-    NeedPackageFiles(Vec<String>),
     /// The response to `FindPackageFiles`.
     PackageFiles(Vec<PackageFiles>),
     /// A plan needs the package archives with these keys, and offers to read them for all hosts.

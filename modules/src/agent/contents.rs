@@ -7,9 +7,7 @@ use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use host::processes::background;
 use protocol::change::Change;
 use protocol::listing::{Listing, ListingEntry, ListingEntryKind};
-use protocol::messages::{
-    MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, PackageFiles, SmallBlob,
-};
+use protocol::messages::{MAX_BATCHED_BLOB_BYTES, MAX_CONTENT_CHUNK_BYTES, SmallBlob};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::wire::{Encoded, FromAgent};
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -31,8 +29,6 @@ pub(super) enum Delivery {
     Chunk { hash: String, data: ChunkData },
     /// Complete small blobs that were requested together.
     SmallBlobs(Vec<SmallBlob>),
-    /// The file lists of packages.
-    PackageFiles(Vec<PackageFiles>),
     /// The keys of the package archives that this agent is to read.
     ClaimedArchives(Vec<String>),
     /// The contents of an archive that another agent has read.
@@ -322,14 +318,6 @@ impl BlobSource for ContentFetcher {
     fn read_along(&mut self, current_listing: Option<(&Listing, usize)>) {
         self.current_listing =
             current_listing.map(|(listing, bytes_left)| (listing.clone(), bytes_left));
-    }
-
-    fn package_files(&mut self, names: Vec<String>) -> Vec<PackageFiles> {
-        let answer = self.ask(FromAgent::NeedPackageFiles(names), |delivery| match delivery {
-            Delivery::PackageFiles(found) => Some(found),
-            _ => None,
-        });
-        answer.unwrap_or_default()
     }
 
     fn claim_archives(&mut self, keys: Vec<String>) -> Vec<String> {

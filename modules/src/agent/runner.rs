@@ -314,7 +314,6 @@ pub(super) fn process_messages(
             | ToAgent::SmallBlobs(_)
             | ToAgent::ClaimedArchives(_)
             | ToAgent::Archive(_)
-            | ToAgent::PackageFiles(_)
             | ToAgent::FindPackageFiles(_)
             | ToAgent::RollBackAccess(_)
             | ToAgent::HoldPipelinedRequests

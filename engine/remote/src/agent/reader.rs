@@ -4,8 +4,7 @@ use super::{Callbacks, PendingRequest, PendingRequests, agent_exited_error, upco
 use crate::compression::{Compression, Link};
 use crate::contents::ContentStore;
 use crate::frames::{read_frame, send_content, send_full_agent};
-use crate::package_files::PackageLists;
-use crate::package_files::archives::ArchiveClaims;
+use crate::package_archives::{ArchiveClaims, SharedArchives};
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
@@ -26,7 +25,7 @@ pub(super) struct Reader {
     pub(super) frames: mpsc::WeakSender<Vec<u8>>,
     pub(super) pending: Arc<Mutex<PendingRequests>>,
     pub(super) contents: Arc<ContentStore>,
-    pub(super) packages: Arc<PackageLists>,
+    pub(super) packages: Arc<SharedArchives>,
     pub(super) archive_claims: ArchiveClaims,
     pub(super) callbacks: Callbacks,
     /// The full agent executable for the host's platform.
@@ -129,22 +128,14 @@ impl Reader {
                     let _ = reply.send(Ok(answer));
                 }
             }
-            FromAgent::NeedPackageFiles(names) => {
-                let packages = self.packages.clone();
-                self.reply_with(async move {
-                    ToAgent::PackageFiles(packages.find(names).await.to_vec())
-                });
-            }
             FromAgent::ClaimArchives(keys) => {
-                let claimed = self.packages.archives.claim(keys, &self.archive_claims);
+                let claimed = self.packages.claim(keys, &self.archive_claims);
                 self.reply_with(async { ToAgent::ClaimedArchives(claimed) });
             }
             FromAgent::ShareArchive(key, contents) => self.archive_claims.share(&key, contents),
             FromAgent::NeedArchive(key) => {
                 let packages = self.packages.clone();
-                self.reply_with(
-                    async move { ToAgent::Archive(packages.archives.wait_for(&key).await) },
-                );
+                self.reply_with(async move { ToAgent::Archive(packages.wait_for(&key).await) });
             }
             FromAgent::NeedFullAgent => {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full_agent.clone()) {

@@ -66,7 +66,7 @@ async fn connect_with_hello(
         full_agent: None,
         offered_keys: None,
     };
-    let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
+    let packages = Arc::default();
     (
         Agent::wait_until_ready("web", started, Arc::new(contents), packages, Callbacks::default())
             .await,

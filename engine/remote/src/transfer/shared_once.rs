@@ -62,13 +62,6 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
         creation.await
     }
 
-    /// Returns the value, waiting if it is being created. Returns `None` if creation was never
-    /// started or failed.
-    pub(crate) async fn wait(&self) -> Option<T> {
-        let creation = self.lock().clone();
-        creation?.await.ok()
-    }
-
     /// Returns the value if it is ready.
     pub(crate) fn get(&self) -> Option<T> {
         self.lock().as_ref()?.peek()?.as_ref().ok().cloned()
@@ -114,6 +107,5 @@ mod tests {
         );
         slot.clear();
         assert_eq!(slot.get(), None);
-        assert_eq!(slot.wait().await, None, "nobody makes it");
     }
 }

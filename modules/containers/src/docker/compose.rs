@@ -7,7 +7,6 @@ mod project;
 use cli::Compose;
 use contract::{arguments, module};
 use host::Host;
-use host::overlay::creators::PossibleEffects;
 use project::Project;
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -273,9 +272,7 @@ fn may_get_new_images(args: &Args, model: &Json, host: &mut Host) -> bool {
 /// containers, and files that they create, may exist.
 fn mark_as_changed(project: &str, host: &mut Host) {
     host.set_planned_state(PROJECT_KIND, project, Value::Bool(true));
-    for effects in [PossibleEffects::Other, PossibleEffects::Started] {
-        host.overlay().add_possible_creator(format!("the Compose project {project}"), effects);
-    }
+    host.overlay().add_step_with_objects(format!("the Compose project {project}"));
 }
 
 /// Marks the project as changed, and returns the error for a result that is known only after apply.

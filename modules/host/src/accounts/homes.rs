@@ -4,6 +4,7 @@ use super::{Accounts, DesiredUser, User};
 use crate::files::metadata::Creation;
 use crate::files::{Content, DesiredPath, Entry, FileKind, Mode};
 use crate::large_content::LargeContent;
+use crate::overlay::footprint::Read;
 use crate::overlay::{AssumedAttributes, Node, NodeKind};
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
@@ -36,7 +37,8 @@ impl Accounts<'_> {
             flags: None,
             supposed: None,
         };
-        if let Some(creator) = self.host.overlay().expected_creator_of(&home).map(str::to_owned) {
+        let cause = self.host.overlay.may_affect(Read::Target(&home)).filter(|it| !it.is_opaque);
+        if let Some(creator) = cause.map(|cause| cause.description.to_owned()) {
             // An earlier task may create the directory, and `useradd` does not modify an existing
             // home. Its mode, owner and group are therefore only assumed.
             let assumed =

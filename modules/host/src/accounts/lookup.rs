@@ -111,7 +111,13 @@ impl<'a> AccountResolver<'a> {
         } else {
             HostObject::Group(name)
         };
-        match self.host.overlay.provider_of(object).map(str::to_owned).filter(|_| !self.host.live) {
+        match self
+            .host
+            .overlay
+            .possible_creator_of(object)
+            .map(str::to_owned)
+            .filter(|_| !self.host.live)
+        {
             Some(_) if self.host.allows_assumptions() => {
                 self.host.overlay.set_state(kind.pending_kind(), name, Value::Null);
                 Ok(placeholder_id(name))

@@ -526,7 +526,7 @@ fn system_manager_facts(facts: &mut Facts) {
     };
     insert_fact(facts, "service_mgr", manager);
     let package_manager = match PackageManager::detect() {
-        Some(PackageManager::Dnf) if crate::overlay::is_dnf5() => "dnf5",
+        Some(PackageManager::Dnf) if crate::packages::dnf::cache::is_dnf5() => "dnf5",
         manager => manager.map_or("unknown", PackageManager::name),
     };
     insert_fact(facts, "pkg_mgr", package_manager);

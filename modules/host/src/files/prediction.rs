@@ -4,6 +4,6 @@ pub(super) mod assumptions;
 pub(super) mod directory_cache;
 mod packaged_files;
 pub(super) mod permissions;
+mod queries;
 mod recursive;
-mod rewritten_files;
 pub(super) mod uncertain_files;

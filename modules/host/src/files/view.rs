@@ -4,13 +4,13 @@ use super::system::{self, io_failure};
 use super::{FileKind, Files, ReadCache, Stat};
 use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES};
 use crate::overlay::assumptions::Assumption;
-use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::Read;
 use crate::overlay::package_contents::is_packaged_location;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use formats::digest;
 use protocol::outcome::ModuleError;
 use std::ffi::OsString;
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{Read as _, Seek, SeekFrom};
 use std::path::{Component, Path, PathBuf};
 
 /// The maximum number of symlinks to follow in resolving a path, as in Linux.
@@ -288,56 +288,23 @@ impl Files<'_> {
                 ))),
             };
         }
-        if self.assumes_no_script_creates(resolved) {
-            return Ok(None);
-        }
-        let overlay = &self.host.overlay;
-        let Some(possible_creator) = overlay.possible_creator_of(HostObject::Path(resolved)) else {
-            return Ok(None);
+        let assumption = self.host.assumptions.as_ref().map(|assumptions| assumptions.assumption);
+        let read = if self.host.edits_files() || assumption == Some(Assumption::There) {
+            Read::Target(resolved)
+        } else {
+            Read::NewPath(resolved)
         };
-        let expected_creator = overlay.expected_creator_of(resolved);
-        let assumes_missing = self
-            .host
-            .assumptions
-            .as_ref()
-            .is_some_and(|assumptions| assumptions.assumption == Assumption::Missing);
-        if assumes_missing
-            && expected_creator.is_none()
-            && resolved
-                .parent()
-                .is_some_and(|parent| matches!(self.stat_resolved(parent), Ok(Some(_))))
+        let Some(cause) = self.host.overlay.may_affect(read) else { return Ok(None) };
+        // The plan then still notices a file that somebody creates before the apply.
+        let has_directory = |parent: &Path| matches!(self.stat_resolved(parent), Ok(Some(_)));
+        if assumption == Some(Assumption::Missing)
+            && cause.is_opaque
+            && resolved.parent().is_some_and(has_directory)
         {
             return Ok(None);
         }
-        let creator = expected_creator.unwrap_or(possible_creator).to_owned();
+        let creator = cause.description.to_owned();
         self.assumed_stat(resolved, &creator)
-    }
-
-    /// Returns true in a plan if a path does not exist and only an opaque step could create it.
-    pub fn remains_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
-        self.read_packages_for(path);
-        let resolved = self.resolve(path, false)?;
-        let overlay = &self.host.overlay;
-        Ok(!self.host.live
-            && self.stat_resolved(&resolved)?.is_none()
-            && !overlay.unknown_content.contains_key(&resolved)
-            && overlay.expected_creator_of(&resolved).is_none())
-    }
-
-    /// Checks that a plan knows all entries of a directory.
-    ///
-    /// # Errors
-    /// Returns `ModuleError::Unknown` if an earlier task may add entries.
-    pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
-        self.read_packages_for(&directory.join("*"));
-        let resolved = self.resolve(directory, true)?;
-        match self.host.overlay.creator_of_entries(&resolved).filter(|_| !self.host.live) {
-            Some(creator) => Err(ModuleError::Unknown(format!(
-                "the entries of {} depend on {creator}",
-                directory.display()
-            ))),
-            None => self.require_certain_absence(&resolved.join("*")),
-        }
     }
 
     /// Returns the metadata of a path already resolved by `resolve`, with the plan's overlay

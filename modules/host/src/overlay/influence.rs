@@ -1,7 +1,7 @@
-//! Decides whether a plan's earlier changes may alter what a command reads. An action whose effects
-//! are not known to be limited may alter anything.
+//! Answers `Read::Input`. A program does not see the overlay, so even the simulated changes of a plan
+//! may alter what it reads.
 
-use super::creators::PossibleEffects;
+use super::footprint::Footprint;
 use super::{Node, NodeKind, Overlay, path_serialization};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::model::kind::Kind;
@@ -130,7 +130,7 @@ impl Overlay {
     pub(crate) fn influences_nothing(&self) -> bool {
         self.nodes.is_empty()
             && self.unknown_content.is_empty()
-            && self.possible_creators.is_empty()
+            && self.steps.is_empty()
             && self.pending.kinds.is_empty()
             && !self.pending.installs_package
             && self.pending.undeclared_writes.is_empty()
@@ -142,14 +142,11 @@ impl Overlay {
         let is_limited = |kind: &String| acts_like_service(kind) || paths_of_kind(kind).is_some();
         !self.pending.kinds.iter().all(is_limited)
             || self.pending.installs_package && !self.installs_packages()
-            || self.possible_creators.iter().any(|creator| match &creator.effects {
-                // For `Other`, the kind of the change decides.
-                PossibleEffects::Started
-                | PossibleEffects::Other
-                | PossibleEffects::Paths(_)
-                | PossibleEffects::Within(_) => false,
-                PossibleEffects::Package(package) => package.is_third_party,
-                PossibleEffects::Anything | PossibleEffects::Account(_) => true,
+            || self.steps.iter().any(|step| match &step.footprint {
+                // For objects, the kind of the change decides.
+                Footprint::Only { .. } => false,
+                Footprint::Package(package) => package.is_third_party,
+                Footprint::Anything => true,
             })
     }
 
@@ -178,7 +175,7 @@ impl Overlay {
 
     /// Returns true if an earlier task with limited effects may change what is read at a resolved
     /// path. See `may_change_anything` for the other tasks.
-    pub(crate) fn may_change(&self, path: &Path, extent: Extent) -> bool {
+    pub(super) fn may_change(&self, path: &Path, extent: Extent) -> bool {
         let overlaps = |root: &Path| {
             path.starts_with(root) || extent != Extent::Path && root.starts_with(path)
         };
@@ -191,8 +188,7 @@ impl Overlay {
         };
         let lists = self.states_of(PACKAGE_LISTS).next().map(|_| PACKAGE_LISTS);
         let kinds = self.pending.kinds.iter().map(String::as_str).chain(lists);
-        let changes_services = self.pending.kinds.iter().any(|kind| acts_like_service(kind))
-            || self.starts_any_service();
+        let changes_services = self.pending.kinds.iter().any(|kind| acts_like_service(kind));
         has_key_in(&self.nodes, path, extent)
             || has_key_in(&self.unknown_content, path, extent)
             || path
@@ -201,11 +197,11 @@ impl Overlay {
             || self.pending.undeclared_writes.iter().any(|root| may_create(root))
             || kinds.filter_map(paths_of_kind).flatten().any(|root| overlaps(Path::new(root)))
             || changes_services && service_may_change(path, extent)
-            || self.possible_creators.iter().any(|creator| match &creator.effects {
-                PossibleEffects::Paths(roots) => roots.iter().any(|root| may_create(root)),
-                PossibleEffects::Within(root) => may_create(root),
-                _ => false,
-            })
+            || self
+                .steps
+                .iter()
+                .flat_map(|step| step.footprint.paths())
+                .any(|root| may_create(root))
     }
 }
 
@@ -255,7 +251,7 @@ mod tests {
             [(Kind::Query, false), (Kind::UfwRule, false), (Kind::Gem, true)]
         {
             let mut overlay = Overlay::default();
-            overlay.add_possible_creator("the task", PossibleEffects::Other);
+            overlay.add_step("the task", Footprint::OBJECTS);
             overlay.pending.add_change(&Change::new(Action::Update, kind.name(), "x"));
             let alters = |path| {
                 overlay.may_change_anything() || overlay.may_change(Path::new(path), Extent::Path)

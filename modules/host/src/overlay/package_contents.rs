@@ -1,8 +1,9 @@
 //! The files of the packages that a plan with `--observe` has read. They form a layer below the
 //! real file system and the plan's own writes, and are visible only at paths that both lack.
 
-use super::creators::{CreatorQuery, HostObject, Package, PossibleCreator, PossibleEffects};
-use super::{AssumedAttributes, MatchStrength, Node, NodeKind, Overlay, path_serialization};
+use super::creators::Package;
+use super::footprint::{Footprint, Step};
+use super::{AssumedAttributes, Node, NodeKind, Overlay, path_serialization};
 use crate::large_content::LargeContent;
 use protocol::model::kind::Kind;
 use protocol::value::Value;
@@ -91,7 +92,7 @@ pub(crate) struct PackageContents {
 
 impl PackageContents {
     /// Returns true if the package has this path. `DIRECTORY/*` stands for any entry of a directory.
-    fn lists(&self, path: &Path) -> bool {
+    pub(super) fn lists(&self, path: &Path) -> bool {
         match path.parent().filter(|_| path.ends_with("*")) {
             Some(directory) => self.names_in(directory).next().is_some(),
             None => self.files.contains_key(path),
@@ -158,27 +159,16 @@ impl Package {
         self
     }
 
-    /// Returns how likely a package that has been read is to create a path, given how well their
-    /// names match. The outer `None` means that the archive cannot answer.
-    pub(super) fn observed_likelihood(
-        &self,
-        object: HostObject<'_>,
-        name_match: Option<MatchStrength>,
-    ) -> Option<Option<MatchStrength>> {
-        let HostObject::Path(path) = object else { return None };
-        let contents = self.observed.as_ref()?.contents()?;
-        let listed = contents.lists(path).then_some(MatchStrength::Listed);
-        let is_in_own_directory =
-            path.parent().is_some_and(|at| contents.lists(at) && !at.exists());
-        let scripted = name_match.max(is_in_own_directory.then_some(MatchStrength::Named));
-        Some(listed.or(scripted.filter(|_| contents.has_scripts)))
+    /// Returns the contents, if the plan has read the package.
+    pub(super) fn contents(&self) -> Option<&PackageContents> {
+        self.observed.as_ref()?.contents()
     }
 }
 
-impl PossibleCreator {
+impl Step {
     fn observed_package(&self) -> Option<&ObservedPackage> {
-        match &self.effects {
-            PossibleEffects::Package(package) => package.observed.as_ref(),
+        match &self.footprint {
+            Footprint::Package(package) => package.observed.as_ref(),
             _ => None,
         }
     }
@@ -194,19 +184,19 @@ impl Overlay {
 
     /// Returns the packages that may be read and are certain to be installed, in the plan's order.
     pub(crate) fn observed_packages(&self) -> impl Iterator<Item = &ObservedPackage> {
-        let all = self.possible_creators.iter().filter_map(PossibleCreator::observed_package);
+        let all = self.steps.iter().filter_map(Step::observed_package);
         all.filter(|package| self.is_installed(package))
     }
 
     /// Returns what the planned packages put at a resolved path, and a noun phrase for the package.
     pub(crate) fn packaged_file(&self, path: &Path) -> Option<(&PackagedFile, &str)> {
-        self.possible_creators.iter().enumerate().rev().find_map(|(index, creator)| {
-            let package = creator.observed_package()?;
+        self.steps.iter().enumerate().rev().find_map(|(index, step)| {
+            let package = step.observed_package()?;
             let file = package.contents()?.files.get(path)?;
             let is_visible = is_packaged_location(path)
-                && index >= self.first_relevant_creator_index(path)
+                && index >= self.first_step_since_emptied(path, true)
                 && self.is_installed(package);
-            is_visible.then_some((file, creator.description.as_str()))
+            is_visible.then_some((file, step.description.as_str()))
         })
     }
 
@@ -216,56 +206,5 @@ impl Overlay {
         read.flat_map(|contents| contents.names_in(directory))
             .filter(|name| self.packaged_file(&directory.join(name)).is_some())
             .collect()
-    }
-
-    /// Returns true if only its name suggests that a planned package does not create a missing path.
-    pub(crate) fn is_absence_a_guess(&self, path: &Path) -> bool {
-        let is_in = |roots: &[&str]| roots.iter().any(|root| path.starts_with(root));
-        let is_unread = |creator: &PossibleCreator| {
-            matches!(creator.effects, PossibleEffects::Package(_))
-                && creator.observed_package().and_then(ObservedPackage::contents).is_none()
-        };
-        let certain = path.ancestors().filter(|at| !self.presumed_empty.contains(*at));
-        let first_index = certain.filter_map(|at| self.emptied_paths.get(at)).max();
-        is_in(&["/etc", "/opt", "/run", "/srv", "/usr", "/var"])
-            && !is_in(&["/usr/local", "/var/tmp"])
-            && self
-                .possible_creators
-                .iter()
-                .skip(first_index.copied().unwrap_or_default())
-                .any(is_unread)
-    }
-
-    /// Returns true if a package that was not read may install and fill a directory that the host lacks.
-    pub(crate) fn may_be_package_directory(&self, path: &Path) -> bool {
-        ["/etc", "/var"].iter().any(|root| path.starts_with(root))
-            && self.is_absence_a_guess(path)
-            && !path.exists()
-    }
-
-    /// Sets whether any path in a system directory is expected from the packages that were not read.
-    pub(crate) fn expect_any_path_from_packages(&mut self, is_expected: bool) {
-        for creator in &mut self.possible_creators {
-            if let PossibleEffects::Package(package) = &mut creator.effects {
-                package.may_have_any_path = is_expected;
-            }
-        }
-    }
-
-    /// Returns true if a missing path was expected from packages, but none of their archives has it.
-    pub(crate) fn is_missing_from_packages(&self, path: &Path) -> bool {
-        let query = CreatorQuery::of(HostObject::Path(path));
-        let mut creators = self
-            .possible_creators
-            .iter()
-            .skip(self.first_relevant_creator_index(path))
-            .filter(|creator| !matches!(creator.effects, PossibleEffects::Anything))
-            .filter(|creator| creator.effects.may_create(&query))
-            .peekable();
-        let lacks_path = |creator: &PossibleCreator| {
-            let contents = creator.observed_package().and_then(ObservedPackage::contents);
-            contents.is_some_and(|contents| !contents.lists(path))
-        };
-        creators.peek().is_some() && creators.all(lacks_path)
     }
 }

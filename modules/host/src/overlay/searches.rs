@@ -25,7 +25,7 @@ impl Overlay {
     /// Returns the overlay's size, which detects modifications. A task that may or may not run
     /// grows the overlay without recording a change.
     fn entry_counts(&self) -> [usize; 3] {
-        [self.nodes.len(), self.unknown_content.len(), self.possible_creators.len()]
+        [self.nodes.len(), self.unknown_content.len(), self.steps.len()]
     }
 }
 

@@ -1,5 +1,6 @@
 //! Manages packages with dnf and yum, which can both preview a transaction.
 
+pub(crate) mod cache;
 mod dnf5;
 mod download;
 mod list;
@@ -13,10 +14,10 @@ use super::{
     PACKAGE_KIND, PackageManager, PackageState, PackageStep, Packages, no_such_package,
     not_converged_error,
 };
-use crate::overlay::{dnf_cache_dir, is_dnf5, private_dnf_cache};
 use crate::packages::failure;
 use crate::processes::environment::PrivateDirectory;
 use crate::{Command, Output};
+use cache::{dnf_cache_dir, is_dnf5, private_dnf_cache};
 use names::{Request, refers_to};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};

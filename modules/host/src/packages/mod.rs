@@ -1,7 +1,7 @@
 //! Manages installed packages and their versions through the host's package manager.
 
 mod debian;
-mod dnf;
+pub(crate) mod dnf;
 mod failure;
 mod lists;
 pub(crate) mod observe;
@@ -13,19 +13,18 @@ mod spec;
 use debian::{apt, dpkg, repair};
 
 use super::{Command, Host, Output};
-use crate::overlay::FileLists;
-use crate::overlay::creators::{Package, PossibleEffects};
+use crate::overlay::creators::Package;
+use crate::overlay::footprint::Footprint;
 pub use apt::{AptOptions, RetryPolicy, UpgradeMode};
 pub use dnf::DnfOptions;
 pub use dpkg::installed_files;
 pub use other_managers::PackageManagerCli;
 use protocol::change::{Action, Change, PACKAGE_LISTS};
-use protocol::messages::PackageFiles;
 use protocol::model::planned::PlannedValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 pub use released::Waiting;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 #[doc(hidden)]
 pub use crate::compat::packages::*;
@@ -213,30 +212,13 @@ impl Packages<'_> {
         let planned_steps = if self.host.is_live() { &[] } else { steps };
         let is_new =
             |step: &&PackageStep| step.before.is_none() && (step.after.is_some() || step.unknown);
-        // Managers list dependencies first. If several packages may provide something, the
-        // requested one is reported. dpkg has file lists only in package archives.
-        let manager = PackageManager::detect().filter(|manager| {
-            *manager != PackageManager::Apt && planned_steps.iter().any(|step| is_new(&step))
-        });
-        let mut lists = manager.map(|manager| {
-            FileLists::of(manager.name(), planned_steps.iter().map(|step| &*step.name))
-        });
-        let paths_on_other_hosts =
-            self.file_lists_from_other_hosts(planned_steps.iter().filter(is_new));
-        for step in planned_steps.iter().rev().filter(is_new) {
-            let name = without_architecture(&step.name);
-            let mut package = Package::new(name, step.homemade, dpkg::archive_in_cache(name))
-                .with_file_lists(lists.take());
-            if let Some(found) = paths_on_other_hosts.iter().find(|found| found.name == step.name) {
-                package = package.with_known_paths(found.paths.iter().map(PathBuf::from).collect());
-            }
+        for step in planned_steps.iter().filter(is_new) {
+            let mut package = Package::new(step.homemade);
             if self.host.observes() {
                 package = package.observed_as(&step.name);
             }
             let description = format!("the package {}", step.name);
-            self.host
-                .overlay()
-                .add_possible_creator(description, PossibleEffects::Package(package));
+            self.host.overlay().add_step(description, Footprint::Package(package));
         }
         let lists_may_change = !self.host.is_live() && self.has_planned_list_update();
         let preferences_may_change = !self.host.is_live() && self.has_planned_preference_change();
@@ -260,19 +242,6 @@ impl Packages<'_> {
         }
     }
 
-    /// Fetches from other hosts of the run the file lists of the new third-party (`homemade`)
-    /// packages that have no cached archive here.
-    fn file_lists_from_other_hosts<'s>(
-        &mut self,
-        new: impl Iterator<Item = &'s PackageStep>,
-    ) -> Vec<PackageFiles> {
-        let uncached = new.filter(|step| {
-            step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none()
-        });
-        let names: Vec<String> = uncached.map(|step| step.name.clone()).collect();
-        if names.is_empty() { Vec::new() } else { self.host.blobs.package_files(names) }
-    }
-
     /// Records in a plan's overlay that the package lists are updated at this point, so later
     /// packages may get newer versions. Does nothing in an apply.
     fn record_list_update(&mut self) {
@@ -282,17 +251,10 @@ impl Packages<'_> {
         }
     }
 
-    /// Returns true if this plan has already updated the package lists, or run a package manager
-    /// that may have.
+    /// Returns true if this plan has already updated the package lists, or has a step that may have.
     fn has_planned_list_update(&mut self) -> bool {
         let overlay = self.host.overlay();
-        let is_manager = |word: &str| {
-            matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman")
-        };
-        let runs_manager = |description: &str| {
-            description.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_manager)
-        };
-        overlay.state(PACKAGE_LISTS, "").is_some() || overlay.arbitrary_commands().any(runs_manager)
+        overlay.state(PACKAGE_LISTS, "").is_some() || overlay.last_opaque_step().is_some()
     }
 
     /// Returns true if this plan changes apt's version preferences.
@@ -440,7 +402,7 @@ mod tests {
         host.packages().record_package_changes_with_pins(&steps("d"), &["d=1.0".into()]);
         assert_eq!(versions(host), [Value::str("1.0")], "the task says it");
         host.clear_overlay();
-        host.overlay().add_possible_creator("`sh -c apt-get update`", PossibleEffects::Anything);
+        host.overlay().add_step("`./refresh`", Footprint::Anything);
         host.packages().record_package_changes(&steps("c"));
         assert_eq!(versions(host), [Value::str("1.0 or newer")]);
     }
@@ -468,7 +430,7 @@ mod tests {
             step("x", None, Some("1")),
         ]);
         assert_eq!(
-            host.files().stat(Path::new("/etc/shop.conf")).expect("known"),
+            host.files().stat(Path::new("/usr/local/etc/shop.conf")).expect("known"),
             None,
             "none of them brings this"
         );

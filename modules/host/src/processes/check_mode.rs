@@ -48,9 +48,9 @@ impl Host {
                     .any(|(_, name)| name == word || name.strip_suffix(".service") == Some(*word))
         };
         let removes = arguments.get("state").and_then(Value::as_str) == Some("absent");
-        if strings.iter().any(is_changed) || removes && !overlay.possible_creators.is_empty() {
+        if strings.iter().any(is_changed) || removes && !overlay.steps.is_empty() {
             PlanInfluence::Likely
-        } else if overlay.possible_creators.is_empty() && overlay.states.is_empty() {
+        } else if overlay.steps.is_empty() && overlay.states.is_empty() {
             PlanInfluence::OtherFiles
         } else {
             PlanInfluence::Possible

@@ -1,7 +1,7 @@
 //! The context of a task's programs: environment variables, home directories, transferred scripts
 //! and the host's time zone.
 
-use crate::overlay::creators::PossibleEffects;
+use crate::overlay::footprint::Footprint;
 pub use crate::state_files::private_directory::PrivateDirectory;
 use crate::state_files::private_directory::write_private_executable;
 use crate::{Command, Host, Output};
@@ -161,10 +161,7 @@ impl Host {
             None
         };
         if output.is_none() {
-            self.overlay().add_possible_creator(
-                format!("the script `{command_line}`"),
-                PossibleEffects::Anything,
-            );
+            self.overlay().add_step(format!("the script `{command_line}`"), Footprint::Anything);
         }
         Ok(output)
     }
@@ -193,15 +190,13 @@ impl Host {
     ) -> Result<(), ModuleError> {
         if !self.is_live() && !commands.is_empty() {
             let path = Path::new(&change.name);
-            let effects = match path.is_absolute() {
-                true => PossibleEffects::Paths(
-                    [self.files().resolve_symlinks(path).unwrap_or_else(|_| path.to_path_buf())]
-                        .into(),
-                ),
-                false => PossibleEffects::Other,
+            let footprint = if path.is_absolute() {
+                let resolved = self.files().resolve_symlinks(path);
+                Footprint::of_path(resolved.unwrap_or_else(|_| path.to_path_buf()))
+            } else {
+                Footprint::OBJECTS
             };
-            self.overlay()
-                .add_possible_creator(format!("the {} {}", change.kind, change.name), effects);
+            self.overlay().add_step(format!("the {} {}", change.kind, change.name), footprint);
         }
         self.record_change(change);
         self.run_unrecorded(commands)

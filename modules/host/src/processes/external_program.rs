@@ -2,11 +2,12 @@
 //! run, and removed.
 
 use super::python::ModuleCall;
-use crate::overlay::creators::PossibleEffects;
+use crate::overlay::footprint::Footprint;
 use crate::state_files::private_directory::{PrivateDirectory, write_private_executable};
 use crate::{Command, Host, Output};
 use formats::digest;
 use protocol::change::{Action, Change};
+use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
 
@@ -160,19 +161,24 @@ impl Host {
 
     /// Records the change that an external module reports. The module was approved as a whole, so
     /// the change is not checked. In a plan, the module may have created anything.
-    pub fn record_reported_change(&mut self, module: &str, change: Change) {
+    pub fn record_reported_change(&mut self, module: &str, mut change: Change) {
+        // The kind is the module's name, and must not pass for a built-in kind of that name.
+        let kind = std::mem::take(&mut change.kind);
+        change.kind =
+            if Kind::of(&kind) == Kind::Other { kind.clone() } else { format!("{kind} module") };
         self.record_unchecked(change);
+        if let Some(recorded) = self.changes.pending.last_mut() {
+            recorded.kind = kind;
+        }
         if !self.is_live() {
-            self.overlay()
-                .add_possible_creator(format!("the module `{module}`"), PossibleEffects::Anything);
+            self.overlay().add_step(format!("the module `{module}`"), Footprint::Anything);
         }
     }
 
     /// Records in a plan that this module would run, with unknown effects on the host.
     pub fn record_planned_module_run(&mut self, module: &str) {
         self.record_change(Change::new(Action::Run, "module", module));
-        self.overlay()
-            .add_possible_creator(format!("the module `{module}`"), PossibleEffects::Anything);
+        self.overlay().add_step(format!("the module `{module}`"), Footprint::Anything);
     }
 }
 

@@ -5,6 +5,7 @@ use super::{effects, shell_words};
 use crate::Host;
 use crate::overlay::Overlay;
 use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::Read;
 use crate::overlay::influence::Extent;
 use formats::command_line::is_volatile;
 use formats::program_path::program_name;
@@ -43,7 +44,7 @@ impl Host {
             let entries = path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
             let links = entries.filter(|entry| entry.is_symlink());
             let mut paths = links.chain([path.clone()]).flat_map(|path| resolution_steps(&path));
-            paths.any(|(path, extent)| plan.may_change(&path, extent))
+            paths.any(|(path, extent)| plan.may_affect(Read::Input(&path, extent)).is_some())
         };
         let may_read_change =
             || self.command_inputs(line, args).is_none_or(|inputs| inputs.iter().any(is_changed));
@@ -146,7 +147,7 @@ fn is_affected_path(plan: &Overlay, path: &Path) -> bool {
     };
     let may_be_created = || {
         if path.is_dir() {
-            plan.creator_of_entries(&path).is_some()
+            plan.may_affect(Read::Entries(&path)).is_some()
         } else {
             !path.exists() && plan.possible_creator_of(HostObject::Path(&path)).is_some()
         }

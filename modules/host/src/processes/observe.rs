@@ -6,6 +6,7 @@ mod volatility;
 use crate::Host;
 use crate::command::{Command, Output};
 use crate::overlay::Overlay;
+use crate::overlay::footprint::Read;
 use crate::overlay::influence::Extent;
 use crate::state_files::private_directory::PrivateDirectory;
 use protocol::change::{Action, Change};
@@ -135,7 +136,7 @@ impl Host {
         }
         // The service that this query starts would still report the old time zone to the apply.
         if source.contains("timedatectl")
-            && self.overlay.may_change(Path::new("/etc/localtime"), Extent::Path)
+            && self.may_change_input(Path::new("/etc/localtime"), Extent::Path)
         {
             return Err("an earlier task may change /etc/localtime".into());
         }
@@ -231,10 +232,14 @@ impl Host {
         }
     }
 
+    fn may_change_input(&self, path: &Path, extent: Extent) -> bool {
+        self.overlay.may_affect(Read::Input(path, extent)).is_some()
+    }
+
     /// Fails with the reason if something that a command read may differ in the apply.
     fn require_stable_inputs(&self, seen: &Observation, source: &str) -> Result<(), String> {
         let changes_units =
-            |directory: &&str| self.overlay.may_change(Path::new(directory), Extent::Tree);
+            |directory: &&str| self.may_change_input(Path::new(directory), Extent::Tree);
         if seen.reads.contains_key(Path::new(sandbox::SYSTEMD_STATE))
             && UNIT_DIRECTORIES.iter().any(changes_units)
         {
@@ -256,7 +261,7 @@ impl Host {
             // A search for a program or library tries other directories first.
             let is_found_elsewhere =
                 !path.exists() && path.file_name().is_some_and(|name| opened.contains(name));
-            if self.overlay.may_change(path, extent)
+            if self.may_change_input(path, extent)
                 || self.overlay.new_package_may_change(path, extent, is_found_elsewhere)
             {
                 return Err(if is_named_or_present(path, source) {

@@ -3,7 +3,7 @@
 use crate::calls::new_terminal;
 use crate::command::{CommandContext, io_error_message, spawn};
 use crate::files::encoding;
-use crate::overlay::creators::PossibleEffects;
+use crate::overlay::footprint::Footprint;
 use crate::{Command, Host, Output};
 use formats::python_regex::Pattern;
 use protocol::change::{Action, Change};
@@ -71,10 +71,7 @@ impl Host {
     ) -> Result<Option<InteractiveResult>, ModuleError> {
         self.record_change(Change::new(Action::Run, "command", command.command_line()));
         if !self.is_live() {
-            self.overlay().add_possible_creator(
-                format!("`{}`", command.command_line()),
-                PossibleEffects::Anything,
-            );
+            self.overlay().add_step(format!("`{}`", command.command_line()), Footprint::Anything);
             return Ok(None);
         }
         self.require_approval()?;

@@ -4,7 +4,8 @@ use crate::Host;
 use crate::command::gate::{ApprovalGate, GateOutcome};
 use crate::command::{CachedQuery, Command, Output, QUERY_CACHE_TTL};
 use crate::files::{FileKind, Stat};
-use crate::overlay::creators::{HostObject, PossibleEffects};
+use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::Footprint;
 use formats::command_line::candidate_names;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -171,17 +172,12 @@ impl Host {
                 }
             }
         }
-        let possible_effects = [
-            (effects.anything, PossibleEffects::Anything),
-            (effects.starts && !effects.anything, PossibleEffects::Started),
-            (effects.others && !effects.anything, PossibleEffects::Other),
-            (!paths.is_empty() && !effects.anything, PossibleEffects::Paths(paths)),
-        ];
-        possible_effects.into_iter().filter(|(is_possible, _)| *is_possible).for_each(
-            |(_, possible_effects)| {
-                self.overlay.add_possible_creator(description.clone(), possible_effects)
-            },
-        );
+        if effects.anything {
+            self.overlay.add_step(description, Footprint::Anything);
+        } else if effects.starts || effects.others || !paths.is_empty() {
+            self.overlay
+                .add_step(description, Footprint::Only { paths, has_objects: effects.others });
+        }
     }
 
     /// Records which inputs of later commands a planned command may change.

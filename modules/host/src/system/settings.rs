@@ -251,7 +251,7 @@ impl Host {
     pub fn has_program(&self, program: &str) -> bool {
         self.is_program_installed(program)
             || self.allows_assumptions()
-                && self.overlay.provider_of(HostObject::Program(program)).is_some()
+                && self.overlay.possible_creator_of(HostObject::Program(program)).is_some()
     }
 
     fn is_program_installed(&self, program: &str) -> bool {

@@ -283,7 +283,8 @@ impl From<messages::ToAgent> for ToAgent {
             Released::LargeBlob { hash, size } => ToAgent::LargeBlob { hash, size },
             Released::NoBlob { hash, why } => ToAgent::NoBlob { hash, why },
             Released::SmallBlobs(blobs) => ToAgent::SmallBlobs(blobs),
-            Released::PackageFiles(files) => ToAgent::PackageFiles(files),
+            // The agent never asks for these.
+            Released::PackageFiles(_) => ToAgent::Archive(None),
             Released::FindPackageFiles(names) => ToAgent::FindPackageFiles(names),
             Released::TakeOverlay => ToAgent::TakeOverlay,
             Released::PutOverlay(overlay) => ToAgent::PutOverlay(overlay),
@@ -347,7 +348,6 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
         FromAgent::NeedSmallBlobs(hashes) => Released::NeedSmallBlobs(hashes),
         FromAgent::NeedFullAgent => need_reserved(FULL_AGENT_BLOB_PREFIX),
         FromAgent::NeedLaterPackages => need_reserved(LATER_PACKAGES_REQUEST),
-        FromAgent::NeedPackageFiles(names) => Released::NeedPackageFiles(names),
         FromAgent::PackageFiles(files) => Released::PackageFiles(files),
         FromAgent::Changes { id, after, changes } => Released::Changes { id, after, changes },
         FromAgent::RunEndRecorded(error) => Released::Closed(error),

@@ -61,42 +61,6 @@ pub fn is_described_edit(field: &Field) -> bool {
         && matches!(field.after.disclosed(), Value::Str(text) if !text.ends_with('\n'))
 }
 
-/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and
-/// the general cause that other results may share.
-pub fn split_reason(reason: &str) -> (&str, &str) {
-    // Plans saved by older versions use the wording "may be made by" and "comes first".
-    if let Some(at) = reason.find(" may be created by ").or_else(|| reason.find(" may be made by "))
-    {
-        return (&reason[..at], &reason[at + 1..]);
-    }
-    let pending_reason = reason
-        .strip_suffix(')')
-        .filter(|reason| reason.ends_with(" is still pending") || reason.ends_with(" comes first"));
-    pending_reason.and_then(|reason| reason.rsplit_once(" (")).unwrap_or(("", reason))
-}
-
-/// The earlier results that the reason for an unknown result may refer to.
-pub struct Causes<'a> {
-    /// A registered variable.
-    pub variable: Option<&'a str>,
-    /// A package that the plan installs.
-    pub package: Option<&'a str>,
-    /// A command line that the plan does not run.
-    pub command: Option<&'a str>,
-}
-
-/// Reads the reason why a result is unknown.
-pub fn read_causes(reason: &str) -> Causes<'_> {
-    let after = |word: &str| reason.rsplit_once(word).map(|(_, rest)| rest);
-    let expression = after("depends on ").or_else(|| after("depend on "));
-    Causes {
-        variable: expression
-            .and_then(|rest| rest.split(|c: char| !c.is_alphanumeric() && c != '_').next()),
-        package: after("package ").and_then(|rest| rest.split_whitespace().next()),
-        command: after(" by `").and_then(|rest| rest.rsplit_once('`')).map(|(command, _)| command),
-    }
-}
-
 /// Reads a value that a plan has in full, or not at all. In a plan with fingerprints
 /// (`is_fingerprinted`), exactly the unknown values lack one, whatever their text.
 pub fn read_value(
@@ -152,27 +116,6 @@ impl PlannedValue {
                 // The attribute's diff shows these.
                 KnownPart::Lines(_) | KnownPart::Hunks(_) => Value::Null,
             },
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shared_reasons_are_split_from_their_subject() {
-        for (reason, expected) in [
-            ("/etc/x may be made by the package x", ("/etc/x", "may be made by the package x")),
-            (
-                "the unit x.service (the package x comes first)",
-                ("the unit x.service", "the package x comes first"),
-            ),
-            ("/etc/x may be created by `x`", ("/etc/x", "may be created by `x`")),
-            ("the group x (`x` is still pending)", ("the group x", "`x` is still pending")),
-            ("depends on r.stdout", ("", "depends on r.stdout")),
-        ] {
-            assert_eq!(split_reason(reason), expected);
         }
     }
 }

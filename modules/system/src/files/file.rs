@@ -82,13 +82,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ));
         return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
-    if args.state == Some(State::Absent) {
-        host.files().expect_in_package_directory(&args.path)?;
+    let is_absent = args.state == Some(State::Absent);
+    if is_absent
+        && !host.is_live()
+        && !host.allows_assumptions()
+        && host.files().stat(&args.path)?.is_none()
+        && !host.files().remains_missing(&args.path)?
+    {
+        host.files().require_certain_absence(&args.path)?;
     }
     // A plan that cannot tell whether an earlier task creates the path assumes that it exists, if
     // this task would remove it or only set its attributes.
-    let may_remove = args.state == Some(State::Absent)
-        && !(host.allows_assumptions() && host.files().remains_missing(&args.path)?);
+    let may_remove =
+        is_absent && !(host.allows_assumptions() && host.files().remains_missing(&args.path)?);
     if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
         host.assume_file_exists();
     }

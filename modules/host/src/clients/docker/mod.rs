@@ -8,7 +8,7 @@ pub mod dry_run;
 mod planned;
 
 use crate::Host;
-use crate::overlay::creators::PossibleEffects;
+use crate::overlay::footprint::Footprint;
 use connection::Connection;
 use protocol::change::Change;
 use protocol::model::kind::Kind;
@@ -206,14 +206,10 @@ impl Host {
     /// created anything that is later found missing.
     pub fn record_unpredictable(&mut self, change: Change) {
         if !self.is_live() {
-            let effects = match Kind::of(&change.kind) {
-                // A query reaches only as far as its server.
-                Kind::Query => vec![PossibleEffects::Other, PossibleEffects::Started],
-                _ => vec![PossibleEffects::Anything],
-            };
-            for effect in effects {
-                self.overlay().add_possible_creator(format!("`{}`", change.name), effect);
-            }
+            // A query reaches only as far as its server.
+            let is_query = Kind::of(&change.kind) == Kind::Query;
+            let footprint = if is_query { Footprint::OBJECTS } else { Footprint::Anything };
+            self.overlay().add_step(format!("`{}`", change.name), footprint);
         }
         self.record_change(change);
     }

@@ -3,7 +3,8 @@
 
 use crate::Host;
 use crate::files::{Assumption, AssumptionLog, Content, DesiredPath, Entry};
-use crate::overlay::creators::{HostObject, PossibleEffects};
+use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::{Footprint, Read};
 use crate::overlay::{AssumedAttributes, Node, NodeKind};
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -17,13 +18,13 @@ impl Host {
     /// Without a path, it may create anything at all.
     pub fn mark_content_unknown(&mut self, path: Option<&str>, cause: &str) {
         let Some(raw_path) = path else {
-            return self.overlay.add_possible_creator(cause, PossibleEffects::Anything);
+            return self.overlay.add_step(cause, Footprint::Anything);
         };
         let path = self.expand_home(raw_path);
         // Use the path as written if it cannot be resolved.
         let resolved = self.files().resolve_symlinks(&path).unwrap_or(path);
         if raw_path.ends_with('/') {
-            self.overlay.add_possible_creator(cause, PossibleEffects::Within(resolved.clone()));
+            self.overlay.add_step(cause, Footprint::of_path(resolved.clone()));
         }
         self.overlay.unknown_content.insert(resolved, cause.to_owned());
     }
@@ -89,7 +90,7 @@ impl Host {
             },
         );
         if let Some(creator) = filled_by {
-            self.overlay.add_possible_creator(creator, PossibleEffects::Within(resolved));
+            self.overlay.add_step(creator, Footprint::of_path(resolved));
         }
         Ok(())
     }
@@ -113,7 +114,6 @@ impl Host {
         let assumptions = self.assumptions.take();
         match &result {
             Ok(_) => {
-                self.overlay.presume_new_since(&before.emptied_paths);
                 // Partly known content may have been copied to another file.
                 if let Some(creator) = assumptions
                     .and_then(|assumptions| assumptions.partly_known_files.into_values().next())
@@ -175,7 +175,8 @@ impl Host {
         mut change: Change,
         object: HostObject<'_>,
     ) -> Change {
-        if let Some(creator) = self.overlay.package_providing(object).filter(|_| !self.live) {
+        let cause = self.overlay.may_affect(Read::Existence(object)).filter(|_| !self.live);
+        if let Some(creator) = cause.filter(|it| it.is_package).map(|it| it.description) {
             for field in &mut change.fields {
                 field.before = Value::unknown(format!("{creator} is still pending"));
             }
@@ -225,22 +226,17 @@ impl Host {
         }
     }
 
-    /// Retries a failed `work` in a plan, allowing for earlier tasks having populated directories
-    /// that were assumed empty, and for started services having created files. Returns the reason
-    /// if the result is then unknown, and otherwise `None`. The overlay is restored afterwards.
+    /// Retries a failed `work` in a plan, as if each earlier step with unlisted effects could create
+    /// anything. Returns the reason if the result is then unknown. The overlay is restored afterwards.
     pub fn reason_failure_is_uncertain<T>(
         &mut self,
         work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
     ) -> Option<String> {
-        if self.live || self.overlay.presumed_empty.is_empty() && !self.overlay.starts_any_service()
-        {
+        if self.live || self.overlay.steps.is_empty() {
             return None;
         }
         let overlay = self.overlay.clone();
-        let presumed = &overlay.presumed_empty;
-        self.overlay.emptied_paths.retain(|path, _| !presumed.contains(path));
-        self.overlay.includes_service_files = true;
-        let result = self.with_changes_discarded(work);
+        let result = self.assuming_any_effects(|host| host.with_changes_discarded(work));
         self.overlay = overlay;
         match result {
             Err(ModuleError::Unknown(why)) => Some(why),
@@ -248,27 +244,19 @@ impl Host {
         }
     }
 
-    /// Retries a failed `work` in a plan, allowing for earlier packages and commands having created
-    /// anything at all. Returns true if that prevents the failure. The overlay is restored afterwards.
+    /// Runs `work` in a plan as if each earlier step with unlisted effects could create anything.
     #[doc(hidden)]
-    pub fn is_failure_a_guess<T>(
-        &mut self,
-        work: impl FnOnce(&mut Host) -> Result<T, ModuleError>,
-    ) -> bool {
-        if self.live || self.overlay.possible_creators.is_empty() {
-            return false;
-        }
-        let overlay = self.overlay.clone();
-        self.overlay.widen_possible_creators();
-        let result = self.with_changes_discarded(work);
-        self.overlay = overlay;
-        matches!(result, Err(ModuleError::Unknown(_)))
+    pub fn assuming_any_effects<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+        self.overlay.assumes_any_effects = true;
+        let result = work(self);
+        self.overlay.assumes_any_effects = false;
+        result
     }
 
     /// In a plan, returns `<task> is still pending` if an earlier task may create the missing
     /// `object`, else `None`.
     pub fn pending_creator(&mut self, object: HostObject<'_>) -> Option<String> {
-        let creator = if self.live { None } else { self.overlay.provider_of(object) };
+        let creator = if self.live { None } else { self.overlay.possible_creator_of(object) };
         creator.map(|action| format!("{action} is still pending"))
     }
 }

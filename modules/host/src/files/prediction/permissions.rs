@@ -5,9 +5,8 @@ use crate::calls::is_mounted;
 use crate::files::perform::{FileStep, StepAction};
 use crate::files::system::io_failure;
 use crate::files::{FileKind, Files, Stat, remove};
-use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::Read;
 use crate::overlay::{NodeKind, OverlayEntry};
-use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use rustix::fs::{Access, AtFlags, CWD, StatVfsMountFlags};
 use rustix::io::Errno;
@@ -27,25 +26,15 @@ impl Files<'_> {
         path: &Path,
         error: &io::Error,
     ) -> ModuleError {
-        let overlay = &self.host.overlay;
-        let may_be_granted = || {
-            self.may_change_groups()
-                || overlay.arbitrary_commands().next().is_some()
-                || path.ancestors().any(|at| overlay.nodes.contains_key(at))
-        };
-        if error.kind() == io::ErrorKind::PermissionDenied && may_be_granted() {
+        if error.kind() == io::ErrorKind::PermissionDenied
+            && self.host.overlay.may_affect(Read::Access(path)).is_some()
+        {
             return ModuleError::Unknown(format!(
                 "an earlier task may grant access to {}",
                 path.display()
             ));
         }
         io_failure(action, path, error)
-    }
-
-    /// Returns true if the plan changes accounts, and so perhaps the groups of this process's user.
-    fn may_change_groups(&self) -> bool {
-        let overlay = &self.host.overlay;
-        [Kind::User, Kind::Group].iter().any(|kind| overlay.states_of(kind.name()).next().is_some())
     }
 
     /// Fails in a plan with the error that the apply would get for this step (permissions,
@@ -55,8 +44,11 @@ impl Files<'_> {
         step: &FileStep,
         before: Option<&Stat>,
     ) -> Result<(), ModuleError> {
-        // An earlier task may remove the obstacle.
-        if self.host.overlay.possible_creator_of(HostObject::Path(&step.resolved)).is_some() {
+        // An earlier step may remove the obstacle, but a package leaves existing files alone.
+        let cause = self.host.overlay.may_affect(Read::NewPath(&step.resolved));
+        if cause.is_some_and(|cause| !cause.is_package || before.is_none())
+            || cause.is_some() && self.host.overlay.last_opaque_step().is_some()
+        {
             return Ok(());
         }
         let removes_tree = matches!(step.operation, StepAction::Remove)
@@ -157,7 +149,9 @@ impl Files<'_> {
             |parent: &Path| matches!(self.host.overlay.lookup(parent), OverlayEntry::Untracked);
         directory
             .filter(|(parent, _)| {
-                is_untouched(parent) && is_write_denied(parent) && !self.may_change_groups()
+                is_untouched(parent)
+                    && is_write_denied(parent)
+                    && !self.host.overlay.changes_accounts()
             })
             .map(|_| Errno::ACCESS)
     }

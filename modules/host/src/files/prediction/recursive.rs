@@ -3,7 +3,7 @@
 
 use crate::Host;
 use crate::files::display_path;
-use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::Read;
 use protocol::change::{Action, Change, DIRECTORY_CONTENTS_FIELD};
 use protocol::model::permit::is_set_recursively;
 use protocol::outcome::ModuleError;
@@ -67,7 +67,8 @@ impl Host {
         description: &str,
     ) -> Result<(), ModuleError> {
         let resolved = self.files().resolve_symlinks(path)?;
-        let creator = self.overlay.possible_creator_of(HostObject::Path(&resolved.join("*")));
+        let creator = self.overlay.may_affect(Read::NewPath(&resolved.join("*")));
+        let creator = creator.map(|cause| cause.description);
         if let Some(creator) = creator.filter(|_| self.allows_assumptions()) {
             let before = Value::unknown(format!("the files that {creator} creates"));
             self.record_change(contents_change(path, before, description));

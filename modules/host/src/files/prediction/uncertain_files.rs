@@ -6,6 +6,7 @@ use crate::files::perform::FileStep;
 use crate::files::{DesiredPath, Entry, FileKind, Files, Stat};
 use crate::large_content::LargeContent;
 use crate::overlay::assumptions::{Assumption, AssumptionLog};
+use crate::overlay::footprint::Read;
 use crate::overlay::{AssumedAttributes, Node, NodeKind, OverlayEntry};
 use protocol::change::{Action, Change, PartialContent};
 use protocol::model::format1::has_unknown_part;
@@ -246,7 +247,8 @@ impl Files<'_> {
                     .resolved
                     .ancestors()
                     .any(|ancestor| overlay.presumed_empty.contains(ancestor));
-            if is_new { overlay.expected_creator_since(0, &step.resolved) } else { None }
+            let cause = is_new.then(|| overlay.may_affect(Read::Target(&step.resolved))).flatten();
+            cause.filter(|cause| !cause.is_opaque).map(|cause| cause.description)
         };
         assumed_creator
             .or_else(directory_creator)

@@ -7,7 +7,6 @@ use protocol::messages::PackageFiles;
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -286,21 +285,6 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<PackageStep> {
         });
     }
     steps
-}
-
-/// Returns the path of a package's archive, if it is in apt's cache.
-pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
-    let start = format!("{name}_");
-    let is_package_archive = |path: &PathBuf| {
-        path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(&start))
-    };
-    std::fs::read_dir(APT_ARCHIVES_DIR)
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path())
-        .filter(is_package_archive)
-        .max()
 }
 
 /// Returns the paths outside `/usr` of each named package that is installed.

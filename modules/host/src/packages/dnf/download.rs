@@ -1,8 +1,8 @@
 //! Downloads packages for a plan to read. `dnf install --downloadonly` checks their hashes and
 //! signatures as an installation does.
 
+use super::cache::{dnf_cache_dir, is_dnf5};
 use super::{DnfOptions, TransactionRow, dnf_command, refers_to};
-use crate::overlay::{dnf_cache_dir, is_dnf5};
 use crate::packages::observe::{
     ArchiveFormat, Archives, DOWNLOAD_TIMEOUT, DownloadBudget, Origin, Unreadable,
 };

@@ -1,8 +1,8 @@
 //! Selects dnf's repositories and updates their package lists.
 
+use super::cache::is_dnf5;
 use super::{DnfOptions, dnf_command};
 use crate::overlay::creators::HostObject;
-use crate::overlay::is_dnf5;
 use crate::packages::{PackageManager, Packages};
 use protocol::outcome::ModuleError;
 use protocol::wildcard;

@@ -11,6 +11,7 @@ mod stability;
 mod verify;
 
 use crate::overlay::creators::HostObject;
+use crate::overlay::footprint::Read;
 use crate::{Command, Host, Output};
 use converge::{placeholder_unit, predict_from_unit_file};
 use protocol::change::{Action, Change};
@@ -130,7 +131,6 @@ impl Units<'_> {
         };
         // A running unit exists even if its file was removed.
         if unit.exists() || unit.is_stoppable() {
-            let unit = self.mark_possibly_started(name, unit);
             return Ok(self.mark_possibly_changed(name, unit));
         }
         if let Some(real_unit) = self.owner_of_alias(name) {
@@ -145,29 +145,13 @@ impl Units<'_> {
             let linked = !self.dependency_links(name).is_empty();
             return Ok(predict_from_unit_file(&content, linked));
         }
-        match self.host.overlay().provider_of(HostObject::Unit(name)).map(str::to_owned) {
+        match self.host.overlay().possible_creator_of(HostObject::Unit(name)).map(str::to_owned) {
             Some(cause) if self.host.allows_assumptions() => Ok(placeholder_unit(cause)),
             Some(cause) => {
                 Err(ModuleError::Unknown(format!("the unit {name} ({cause} is still pending)")))
             }
             None => Ok(unit),
         }
-    }
-
-    /// In a plan, marks an inactive unit's running state as unknown if an earlier planned package
-    /// of a similar name may start it.
-    fn mark_possibly_started(&mut self, name: &str, mut unit: Unit) -> Unit {
-        let may_start =
-            !unit.is_running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
-        if may_start && !self.host.is_live() && self.scope == Scope::System {
-            let cause =
-                self.host.overlay().package_providing(HostObject::Unit(name)).map(str::to_owned);
-            if let Some(cause) = cause {
-                unit.properties.shift_remove("ActiveState");
-                unit.properties.insert(POSSIBLY_CREATED_BY.into(), cause);
-            }
-        }
-        unit
     }
 
     /// In a plan, marks a unit's state as unknown if an earlier task may change it.
@@ -220,12 +204,13 @@ impl Units<'_> {
     /// only an opaque step could create.
     fn is_off_unless_created(&self, name: &str, unit: &Unit, desired: &DesiredUnit) -> bool {
         let overlay = &self.host.overlay;
-        let is_opaque = |creator: &String| overlay.arbitrary_commands().any(|it| it == creator);
+        let cause = overlay.may_affect(Read::Existence(HostObject::Unit(name)));
         matches!(desired.run, None | Some(RunState::Stopped))
             && desired.enabled != Some(true)
             && desired.masked.is_none()
             && ["ActiveState", "UnitFileState"].iter().all(|it| unit.property(it).is_empty())
-            && unit.properties.get(POSSIBLY_CREATED_BY).is_some_and(is_opaque)
+            && unit.properties.contains_key(POSSIBLY_CREATED_BY)
+            && cause.is_some_and(|cause| !cause.is_specific && !cause.is_package)
             && overlay.task_that_may_change_unit(name).is_none()
     }
 

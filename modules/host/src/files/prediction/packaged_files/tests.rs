@@ -3,7 +3,8 @@
 use crate::Host;
 use crate::files::private_text::TextSource;
 use crate::files::{Content, DesiredPath, Entry};
-use crate::overlay::creators::{Package, PossibleEffects};
+use crate::overlay::creators::Package;
+use crate::overlay::footprint::Footprint;
 use crate::overlay::package_contents::{PackageContents, PackagedFile, PackagedKind};
 use crate::packages::PACKAGE_KIND;
 use crate::test_support::TestHost;
@@ -20,8 +21,8 @@ const UNLISTED: &str = "/etc/zucchini/other.conf";
 
 fn install(host: &mut Host, has_scripts: bool) {
     host.set_observes(true);
-    let package = Package::new("zucchini", false, None).observed_as("zucchini");
-    host.overlay.add_possible_creator("the package zucchini", PossibleEffects::Package(package));
+    let package = Package::new(false).observed_as("zucchini");
+    host.overlay.add_step("the package zucchini", Footprint::Package(package));
     host.overlay.set_state(PACKAGE_KIND, "zucchini", Value::str("1"));
     let files = [
         (DIRECTORY, PackagedKind::Directory, 0o755),
@@ -101,23 +102,4 @@ fn an_edit_shows_the_packaged_text_but_promises_only_its_lines() {
         let content = &change.fields[0];
         assert_eq!((&content.before, content.partial), (&Value::str("a\nb\n"), partial));
     }
-}
-
-#[test]
-fn only_a_needed_path_is_pointed_out() {
-    let warnings = |is_needed: bool| {
-        let mut harness = TestHost::new();
-        let host = &mut harness.host;
-        install(host, true);
-        let work = |host: &mut Host| match host.files().stat(Path::new(UNLISTED))? {
-            None if is_needed => Err(ModuleError::failed("it does not exist")),
-            _ => Ok(()),
-        };
-        assert!(matches!(work(host), Err(ModuleError::Unknown(_))));
-        host.warn_of_unpackaged_path(work);
-        assert_eq!(exists(host, UNLISTED), None);
-        host.take_warnings()
-    };
-    assert!(warnings(true)[0].starts_with(&format!("no package in this plan contains {UNLISTED}")));
-    assert!(warnings(false).is_empty());
 }
