@@ -96,6 +96,8 @@ def main() -> int:
             expected = reference.expected(seed, project)
             actual = run_engine(options.engine, mode, project, delay)
             counts.update(actual.keys() & {PLAN_PREDICTS_FAILURE, STOPPED_AFTER_SURPRISE})
+            if STOPPED_AFTER_SURPRISE in actual:
+                print(f"seed {seed}: {STOPPED_AFTER_SURPRISE}", flush=True)
             if found := differences(expected, actual):
                 counts["different"] += 1
                 print(f"seed {seed}, {mode}:", *found, sep="\n  ", flush=True)

@@ -81,9 +81,9 @@ impl HostProgress {
             self.host_exit.map(|exit| if exit == HostExit::Stale { exit } else { HostExit::Ended });
         self.has_unrescued_failure = false;
         // A host that is about to be rescued still runs the `rescue`. Other failures recorded in
-        // blocks are cleared.
-        self.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
-        if self.blocks.is_empty() {
+        // blocks are cleared, but a plan still has to know which blocks may fail.
+        self.blocks.retain(|_, block| !block.rescue_failed && !block.always_failed);
+        if self.blocks.values().all(|block| !block.failed) {
             self.failure_variables.clear();
         }
     }
