@@ -103,6 +103,41 @@ fn modules_have_no_import_cycles() {
     assert!(count > 200, "{count} imports");
 }
 
+/// Checks that each layer of a module imports only from the layers before it.
+fn assert_layers(directory: &str, parent: &[&str], layers: &[&str]) {
+    let position = |path: &[String]| {
+        let (start, rest) = path.split_at_checked(parent.len())?;
+        layers
+            .iter()
+            .position(|layer| start == parent && rest.first().is_some_and(|it| it == layer))
+    };
+    let (mut count, mut upward) = (0, BTreeSet::new());
+    for module in product_modules(&repository_path(directory)) {
+        let Some(own) = position(&module.name) else { continue };
+        for path in module.paths.iter().map(|path| &path.segments) {
+            let levels_up = path.iter().take_while(|segment| *segment == "super").count();
+            let absolute = match levels_up {
+                0 if path[0] == "crate" => path[1..].to_vec(),
+                0 => continue,
+                _ => [&module.name[..module.name.len() - levels_up], &path[levels_up..]].concat(),
+            };
+            let Some(imported) = position(&absolute) else { continue };
+            count += 1;
+            if imported > own {
+                upward.insert(format!("{} -> {}", module.name.join("::"), absolute.join("::")));
+            }
+        }
+    }
+    assert!(count > 50 && upward.is_empty(), "{count} imports; upward: {upward:#?}");
+}
+
+#[test]
+fn apply_is_layered() {
+    let layers =
+        "outcome run context module action loop_items offline task play maintenance explain";
+    assert_layers("engine/run/src", &["apply"], &layers.split(' ').collect::<Vec<_>>());
+}
+
 /// A file that its parent module does not declare would never be compiled.
 #[test]
 fn every_test_file_is_declared() {

@@ -3,6 +3,7 @@
 
 use crate::PlannedResult;
 use crate::calls::{Grant, HostCalls};
+use crate::causes::Cause;
 use crate::hidden_values::SealedTrace;
 use crate::review::Review;
 use crate::rules::{ChangeClass, Verdict};
@@ -44,6 +45,10 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub calls: Option<Vec<HostCalls>>,
+    /// The registered results that the unknown tasks wait for.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub causes: BTreeSet<Cause>,
     /// The texts that the plan replaces with placeholders.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) hidden: Vec<SealedTrace>,

@@ -8,6 +8,7 @@
 
 pub mod annotations;
 pub mod calls;
+pub mod causes;
 pub mod compare;
 mod compat;
 mod conflicts;

@@ -2,13 +2,15 @@
 //! planning, against an overlay of them.
 //!
 //! The submodules are layered, and each imports only from those listed before it: `outcome`, `run`,
-//! `context`, `module`, `action`, `task`, `play`, `maintenance`, `tolerant`, `explain`.
+//! `context`, `module`, `action`, `loop_items`, `offline`, `task`, `play`, `maintenance`, `tolerant`, `explain`.
 
 mod action;
 mod context;
 mod explain;
+mod loop_items;
 pub(crate) mod maintenance;
 mod module;
+mod offline;
 mod outcome;
 mod play;
 pub(crate) mod run;
@@ -20,7 +22,7 @@ use crate::vars::HostScope;
 use futures::future::BoxFuture;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
-use language::unstable::offline::{self, FileUse};
+use language::unstable::offline::{FileUse, locate_project_file, record_file, without_use};
 use playbook::{Keywords, PlayItem, PlaybookImport, playbook_file};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -221,7 +223,7 @@ impl Run {
                 Diagnostic::input(summary).hint("break the cycle of `import_playbook`"),
             ]);
         }
-        let playbook = match offline::without_use(|| self.compiler.loader.load_playbook(path)) {
+        let playbook = match without_use(|| self.compiler.loader.load_playbook(path)) {
             Ok(playbook) => playbook,
             Err(errors) => return self.tolerate(errors, path).map(|()| Vec::new()),
         };
@@ -232,7 +234,7 @@ impl Run {
                     plays.push(PlayOccurrence { play, imports: imports.to_vec(), number: 0 })
                 }
                 PlayItem::Import(import) => {
-                    offline::record_file(path, FileUse::Used);
+                    record_file(path, FileUse::Used);
                     match self.load_import(path, &import, imports, depth) {
                         Ok(imported) => plays.extend(imported),
                         // Continuing inside a cycle would take exponential time.
@@ -262,7 +264,7 @@ impl Run {
             .in_context(Arc::new(Context { vars, ..Context::default() }));
         let name = self.templates.render_value(&import.file, &scope.template_scope())?.to_string();
         let file = normalize_path(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
-        let file = offline::locate_project_file(file);
+        let file = locate_project_file(file);
         if let Some(cause) = playbook::substitute::playbook_cause(&name, &file) {
             return Err(vec![Diagnostic::new(language::diagnostic::Kind::Unknown, cause.label())]);
         }

@@ -1,6 +1,6 @@
 //! What a revision of a project declares for each host, and the comparison of two revisions.
 //!
-//! An offline run (see `apply/task/offline.rs`) evaluates every task without contacting its host, and
+//! An offline run (see `apply/offline.rs`) evaluates every task without contacting its host, and
 //! passes the declarations to a [`Collector`]. [`compare`] turns the output of two such runs into a
 //! plan.
 

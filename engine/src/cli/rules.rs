@@ -209,6 +209,7 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     annotations.is_observed = session.observes();
     annotations.ansible_core = language::unstable::core_version::description();
     annotations.calls = session.take_calls();
+    annotations.causes = session.take_causes(plan);
     for group in inventory.groups.keys().filter(|group| *group != "all") {
         let mut hosts = inventory.hosts_of(group);
         hosts.retain(|host| planned.contains(host.as_str()));

@@ -1,6 +1,7 @@
 //! Collects the calls of a run that is being planned.
 
 use super::{Call, Caller, Doubt, Doubts, Grant, HostCalls, ReviewedCall};
+use crate::causes::CauseLog;
 use crate::fingerprint::Fingerprinter;
 use indexmap::IndexMap;
 use language::locks::lock;
@@ -17,6 +18,8 @@ pub struct CallLog {
     calls: Mutex<IndexMap<ReviewedCall, BTreeSet<String>>>,
     /// What steps with unlisted effects may have changed.
     pub doubts: Doubts,
+    /// What the unknown tasks wait for.
+    pub causes: CauseLog,
 }
 
 impl CallLog {
@@ -28,6 +31,7 @@ impl CallLog {
             grants: Mutex::default(),
             calls: Mutex::default(),
             doubts: Doubts::default(),
+            causes: CauseLog::default(),
         }
     }
 

@@ -66,7 +66,9 @@ pub(super) fn differences(
         }
         let index = unmatched.iter().position(|found| corresponds(planned, &found.change));
         if let Some(found) = index.and_then(|index| unmatched.remove(index)) {
-            differences.extend(pair_differences(planned, &found, rules));
+            if planned.change.action == found.change.action || !is_deferred(&found.change, rules) {
+                differences.extend(pair_differences(planned, &found, rules));
+            }
         } else if rules.requires_all_changes
             && !may_be_unnecessary(&planned.change)
             && !(rules.vintage == Vintage::Current && is_guess(planned.stored))
@@ -78,10 +80,7 @@ pub(super) fn differences(
         rules.is_partly_known
             || found.is_refresh()
             || rules.defers_unknown_values && found.attributes.iter().any(has_gaps)
-            // Earlier releases doubted fewer missing files. A real removal is still refused.
-            || rules.vintage != Vintage::Current
-                && found.action == Action::Delete
-                && found.is_unknown_before()
+            || is_deferred(found, rules)
             // The package lists are no precondition if the apply updates them.
             || may_change_packages && found.installs_package()
             || planned
@@ -92,6 +91,14 @@ pub(super) fn differences(
     let unplanned = unmatched.iter().map(|found| &found.change).filter(|found| !is_allowed(found));
     differences.extend(unplanned.map(difference::unplanned_change));
     differences
+}
+
+/// Returns true for a change whose previous state an earlier release may have taken as known. It is
+/// checked when its task runs.
+fn is_deferred(found: &ResourceChange, rules: Rules) -> bool {
+    found.is_unknown_before()
+        && (rules.defers_unknown_values
+            || rules.vintage != Vintage::Current && found.action == Action::Delete)
 }
 
 /// Returns true for a change that an external module reported in check mode, although the plan's

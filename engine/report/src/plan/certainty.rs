@@ -1,15 +1,15 @@
 //! Measures how much of a plan is certain, and which tasks cause the unknowns.
 //!
-//! The reason for an unknown names a registered result, package or command from an earlier task on
-//! the host. If that task is also unknown, both are attributed to its cause.
+//! An unknown task may wait for the registered result of an earlier task on the host. If that task is
+//! also unknown, both are attributed to its cause.
 
 use super::outline::TaskLabel;
 use indexmap::IndexMap;
-use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask, Totals};
-use protocol::change::{Action, PartialContent};
-use protocol::model::format1::{Causes, has_unknown_part, read_causes};
-use protocol::model::kind::Kind;
-use std::collections::HashMap;
+use plan::causes::Cause;
+use plan::{Plan, PlannedChange, PlannedField, PlannedResult, Totals};
+use protocol::change::PartialContent;
+use protocol::model::format1::has_unknown_part;
+use std::collections::{BTreeSet, HashMap};
 
 /// The maximum number of tasks listed as causes.
 const MAX_LISTED_CAUSES: usize = 5;
@@ -34,28 +34,28 @@ pub(crate) struct Certainty<'a> {
 impl<'a> Certainty<'a> {
     /// Counts a plan's known and unknown entries, and traces each unknown one to the task that
     /// causes it. Task locations are relative to `directory`.
-    pub(crate) fn of(plan: &'a Plan, directory: &str) -> Certainty<'a> {
+    pub(crate) fn of(plan: &'a Plan, causes: &BTreeSet<Cause>, directory: &str) -> Certainty<'a> {
+        let mut variables: HashMap<&str, Vec<&str>> = HashMap::new();
+        for Cause { path, variable } in causes {
+            variables.entry(path).or_default().push(variable);
+        }
         let mut counts: IndexMap<TaskLabel<'a>, usize> = IndexMap::new();
         let mut cause_by_row = HashMap::new();
         for host in plan.hosts() {
-            let mut earlier_effects = EarlierEffects::default();
+            let mut cause_by_result: HashMap<&str, TaskLabel<'a>> = HashMap::new();
             for (task, row) in plan.host_results(host) {
                 let task_label = TaskLabel::of(task, directory);
-                let cause = if row.is_unknown() {
-                    row.reason
-                        .as_deref()
-                        .and_then(|reason| earlier_effects.cause_mentioned_in(reason))
-                        .unwrap_or(task_label)
-                } else {
-                    task_label
-                };
+                let awaited = variables.get(&*task.path).filter(|_| row.is_unknown());
+                let mut awaited = awaited.into_iter().flatten();
+                let cause = awaited.find_map(|name| cause_by_result.get(name).copied());
+                let cause = cause.unwrap_or(task_label);
                 if row.is_unknown() {
                     let mut totals = Totals::default();
                     totals.add_result(row);
                     *counts.entry(cause).or_default() += totals.unknown;
                     cause_by_row.insert(std::ptr::from_ref(row), cause);
                 }
-                earlier_effects.add(task, row, cause);
+                cause_by_result.extend(task.register.as_deref().map(|name| (name, cause)));
             }
         }
         let mut causes: Vec<_> = counts.into_iter().collect();
@@ -140,47 +140,12 @@ fn has_unknown_value(change: &PlannedChange) -> bool {
     has_unknown_part(&change.name) || change.notable_fields().any(is_unknown)
 }
 
-/// The registered results, packages and commands of a host's earlier tasks, each with the task that
-/// determines it.
-#[derive(Default)]
-struct EarlierEffects<'a> {
-    results: HashMap<&'a str, TaskLabel<'a>>,
-    packages: HashMap<&'a str, TaskLabel<'a>>,
-    commands: HashMap<&'a str, TaskLabel<'a>>,
-}
-
-impl<'a> EarlierEffects<'a> {
-    /// Records `cause` as the origin of the task's registered variable, installed packages and
-    /// commands.
-    fn add(&mut self, task: &'a PlannedTask, row: &'a PlannedResult, cause: TaskLabel<'a>) {
-        if let Some(name) = &task.register {
-            self.results.insert(name, cause);
-        }
-        for change in &row.changes {
-            let sources = match change.action {
-                Action::Create if Kind::of(&change.kind) == Kind::Package => &mut self.packages,
-                Action::Run => &mut self.commands,
-                _ => continue,
-            };
-            sources.insert(&change.name, cause);
-        }
-    }
-
-    /// Returns the task behind the registered variable, package or command that `reason`
-    /// mentions, if any.
-    fn cause_mentioned_in(&self, reason: &str) -> Option<TaskLabel<'a>> {
-        let Causes { variable, package, command } = read_causes(reason);
-        let candidates =
-            [(variable, &self.results), (package, &self.packages), (command, &self.commands)];
-        candidates.into_iter().find_map(|(name, task_by_name)| task_by_name.get(name?).copied())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use plan::PlannedPlay;
     use plan::event::{Changed, Status};
+    use plan::{PlannedPlay, PlannedTask};
+    use protocol::change::Action;
 
     fn task(
         name: &str,
@@ -209,7 +174,7 @@ mod tests {
             name: name.into(),
             module: "m".into(),
             place: format!("site.yaml:{}", name.len()),
-            path: Default::default(),
+            path: name.into(),
             handler: false,
             register: register.map(Into::into),
             hosts: ["a", "b"].map(|host| (host.to_owned(), row.clone())).into_iter().collect(),
@@ -221,34 +186,28 @@ mod tests {
         let unknown = |name, register, reason| task(name, register, Status::Unknown, reason, &[]);
         let tasks = vec![
             task("Ask", Some("answer"), Status::Ok, "", &[(Action::Run, "command", "curl `x`")]),
-            task("Install", None, Status::Ok, "", &[(Action::Create, "package", "nginx")]),
             unknown("Write it", Some("written"), "runs for items that depend on answer.stdout"),
             unknown(
                 "Look at what was written",
                 None,
                 "may run: its condition depends on written.changed",
             ),
-            unknown(
-                "Edit",
-                None,
-                "/etc/x may be created by the package nginx or one that it needs",
-            ),
-            unknown("Change", None, "/srv may be created by `curl `x``"),
             unknown("Send", None, "the answer to POST http://example.org"),
         ];
         let play =
             PlannedPlay { hosts: vec!["a".into(), "b".into()], tasks, ..PlannedPlay::default() };
         let plan = Plan { plays: vec![play], ..Plan::default() };
-        let reported = Certainty::of(&plan, "")
+        let causes = [("Write it", "answer"), ("Look at what was written", "written")]
+            .map(|(path, variable)| Cause { path: path.into(), variable: variable.into() });
+        let reported = Certainty::of(&plan, &causes.into(), "")
             .summarize(|task| format!("`{}` ({})", task.name, task.location));
         let (certain, causes) = reported.unwrap();
-        assert_eq!(certain, "4 of 14 entries are certain (28 %).");
+        assert_eq!(certain, "2 of 8 entries are certain (25 %).");
         assert_eq!(
             causes,
             [
-                "`Ask` (site.yaml:3) causes 6 of 10 unknowns",
-                "`Install` (site.yaml:7) causes 2 of 10 unknowns",
-                "`Send` (site.yaml:4) causes 2 of 10 unknowns"
+                "`Ask` (site.yaml:3) causes 4 of 6 unknowns",
+                "`Send` (site.yaml:4) causes 2 of 6 unknowns"
             ]
         );
     }

@@ -50,7 +50,7 @@ impl Page<'_> {
             None => overview.title(),
             Some(_) => to_past_tense(&overview.title()),
         };
-        let outline = Outline::of(overview.plan);
+        let outline = Outline::of(overview.plan, &overview.annotations.causes);
         let certainty_summary = outline
             .certainty
             .summarize(|task| format!("{} ({})", task.name, task.location))

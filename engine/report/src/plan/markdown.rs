@@ -15,7 +15,6 @@ use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use fit::{FOLD_END, FOLD_START, Section};
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
-use protocol::model::format1;
 use std::fmt::Write;
 use terminal::escape::escape_single_line;
 use terminal::escape::markdown::{code, escape_inline, escape_within_html, fenced_block};
@@ -31,7 +30,7 @@ pub fn render(plan: &Plan, max_bytes: usize) -> String {
 
 /// Renders a plan as `render` does, with its origin, counts per group and rule verdicts.
 pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
-    let outline = Outline::of(overview.plan);
+    let outline = Outline::of(overview.plan, &overview.annotations.causes);
     let (parts, unchanged_hosts) = outline
         .render_parts(overview, |task_summary, task, row| render_task(task_summary, task, row));
     let mut shown = ShownContents::default();
@@ -236,10 +235,7 @@ fn render_task(
         String::new()
     };
     if row.is_unknown() && row.changes.is_empty() {
-        let subject = format1::split_reason(reason).0;
-        let subject =
-            if subject.is_empty() { String::new() } else { format!(" {}", code(subject)) };
-        let _ = writeln!(out, "- {}{subject}{suffix}", escape_inline(&task.module));
+        let _ = writeln!(out, "- {}{suffix}", escape_inline(&task.module));
     }
     for entry in outline::display_entries(&row.changes, false) {
         match entry {

@@ -9,15 +9,17 @@ use super::rendered::Rendered;
 use crate::similar_messages::normalize_for_grouping;
 use host::files::content::desired::{AS_DECLARED, is_displayed_digest};
 use indexmap::{IndexMap, IndexSet};
+use plan::causes::Cause;
 use plan::unified_diff::unified;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
-use protocol::model::format1::{is_unknown, read_gap, split_reason};
+use protocol::model::format1::{is_unknown, read_gap};
 use protocol::model::kind::Kind;
 use protocol::model::text::Gap;
 use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::collections::HashMap;
 use std::hash::Hash;
 use terminal::escape::escape_single_line;
@@ -195,18 +197,18 @@ pub(crate) struct Outline<'a> {
 
 impl<'a> Outline<'a> {
     /// Prepares a plan for rendering, with task locations relative to the project directory.
-    pub(crate) fn of(plan: &'a Plan) -> Outline<'a> {
-        Outline::with_prefix(plan, common_directory(plan))
+    pub(crate) fn of(plan: &'a Plan, causes: &BTreeSet<Cause>) -> Outline<'a> {
+        Outline::with_prefix(plan, causes, common_directory(plan))
     }
 
     /// Prepares a plan for rendering with task locations unshortened, since its entries may come
     /// from several projects.
     pub(crate) fn for_several_projects(plan: &'a Plan) -> Outline<'a> {
-        Outline::with_prefix(plan, "")
+        Outline::with_prefix(plan, &BTreeSet::new(), "")
     }
 
-    fn with_prefix(plan: &'a Plan, directory: &'a str) -> Outline<'a> {
-        Outline { plan, directory, certainty: Certainty::of(plan, directory) }
+    fn with_prefix(plan: &'a Plan, causes: &BTreeSet<Cause>, directory: &'a str) -> Outline<'a> {
+        Outline { plan, directory, certainty: Certainty::of(plan, causes, directory) }
     }
 
     /// Returns a task's name and short `file:line`, for display.
@@ -267,7 +269,7 @@ impl<'a> Outline<'a> {
                     delegate: row.delegate.as_deref(),
                     failed: row.failed,
                     unknown: row.is_unknown().then(|| Reason {
-                        text: split_reason(row.reason.as_deref().unwrap_or_default()).1,
+                        text: row.reason.as_deref().unwrap_or_default(),
                         cause: self.certainty.cause_of(label, row),
                     }),
                     rendered: Rendered::default(),

@@ -15,7 +15,6 @@ use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use plan::rules::Verdict;
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
-use protocol::model::format1;
 use protocol::model::kind::Kind;
 use section::SectionWriter;
 use std::fmt::Write;
@@ -86,7 +85,7 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
 
 fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -> String {
     let (plan, paint) = (overview.plan, style.paint);
-    let outline = Outline::of(plan);
+    let outline = Outline::of(plan, &overview.annotations.causes);
     let mut out = render_review(overview, Prominence::Leading, paint)
         + &render_changes(overview, &outline, style, long_files)
         + &render_review(overview, Prominence::Normal, paint)
@@ -165,7 +164,7 @@ pub fn render_verdicts(verdicts: &[Verdict], paint: Paint) -> String {
 pub fn render_changes_only(plan: &Plan, paint: Paint) -> String {
     render_changes(
         &Overview::of_plan(plan),
-        &Outline::of(plan),
+        &Outline::of(plan, &Default::default()),
         Style::of(paint),
         LongFiles::Complete,
     )
@@ -351,8 +350,7 @@ fn render_task(
         return writer.out;
     }
     if row.is_unknown() && row.changes.is_empty() {
-        let subject = format1::split_reason(row.reason.as_deref().unwrap_or_default()).0;
-        let line = writer.begin_line(Action::Run, &format!("{} {}", task.module, subject));
+        let line = writer.begin_line(Action::Run, &task.module);
         writer.end_line(line);
     }
     let mut lines = Vec::new();

@@ -1,6 +1,7 @@
 //! The execution context of one task on one host.
 
 pub(crate) mod calls;
+pub(crate) mod duration;
 pub(crate) mod handlers;
 pub(crate) mod keywords;
 mod ledger;

@@ -1,9 +1,9 @@
 //! Evaluates playbooks for `engine explain`. The run must be offline and have the inspector.
 
 use crate::apply::action::argument_spec;
+use crate::apply::offline;
 use crate::apply::play;
 use crate::apply::run::Run;
-use crate::apply::task::offline::inspect;
 use crate::explain::{Explanation, Inspector, MISSING_FACT};
 use crate::graph::Step;
 use crate::vars::UncertainNames;
@@ -52,7 +52,7 @@ impl Run {
                     }
                 };
                 for step in &steps {
-                    inspect::record_secret_arguments(inspector, step);
+                    offline::record_secret_arguments(inspector, step);
                     inspector.add_secret_names(self.secrets_of_included_role(step, &dir));
                 }
                 let gathers_facts = steps.iter().any(|step| step.module() == "setup");
@@ -64,7 +64,7 @@ impl Run {
                             MISSING_FACT.into(),
                         );
                     }
-                    inspect::end_play(self, inspector, &play, host);
+                    offline::end_play(self, inspector, &play, host);
                 }
             }
         }

@@ -400,7 +400,7 @@ pub(crate) async fn unknown_arguments_result(
         let reason = format!("the task `{}`", ctx.task_info.name);
         Box::pin(mark_changes_unknown(ctx, scope, args, &reason)).await;
     }
-    ActionResult::unknown(format!("depends on {cause}"))
+    ActionResult::unknown(ctx.wait_for_unknown("depends on", cause))
 }
 
 /// Returns true if results should include `invocation`, as enabled by `ansible_inject_invocation`,

@@ -9,6 +9,7 @@ pub(crate) mod prune_points;
 pub(crate) mod steps;
 
 use crate::apply::module::rules::needs_plan;
+use crate::apply::offline;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
@@ -16,7 +17,6 @@ use crate::apply::run::batch::instance::instantiate_play;
 use crate::apply::run::notifiers::{PlayOutline, UpcomingPlay};
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{PlayListing, PlayOccurrence, Run, play_variables};
-use crate::apply::task::offline;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::scheduler::{walk, walk_in_chains};
@@ -285,7 +285,7 @@ async fn run_selected(
             }),
         });
         let (failed_count, has_play_ended) = walk_batch(run, batch.clone(), steps.clone()).await;
-        offline::inspect::end_batch(run, &batch, &steps).await;
+        offline::end_batch(run, &batch, &steps).await;
         if failed_count == size || ends_update(failed_count) || run.has_exceeded_max_failures() {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop();

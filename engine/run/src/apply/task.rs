@@ -2,7 +2,6 @@
 
 mod check_mode_dependence;
 mod conditional;
-pub(crate) mod duration;
 mod expected_results;
 mod failed_task;
 pub(crate) mod failure;
@@ -11,7 +10,6 @@ mod health_checks;
 pub(crate) mod include;
 mod irreversible;
 pub(crate) mod loops;
-pub(crate) mod offline;
 pub(crate) mod retries;
 mod skipped;
 pub(crate) mod statistics;
@@ -22,6 +20,7 @@ use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
 use crate::apply::module::check_mode::is_only_checked;
 use crate::apply::module::target::{changed_delegate, empty_delegate_error};
 use crate::apply::module::{abandoned_waves, subject};
+use crate::apply::offline::{self, Reachability};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::outcome::disclosure::apply_diff_keyword;
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
@@ -35,10 +34,8 @@ use language::diagnostic::{Diagnostic, Result};
 use language::template::Condition;
 use language::vault::Redaction;
 use language::yaml::Node;
-use offline::inspect::{self, Reachability};
 use plan::event::{Changed, Event, Fingerprint, Notice, Status};
-use playbook::controller_actions::Trait;
-use playbook::{Task, controller_actions, short_name};
+use playbook::{Task, short_name};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -144,7 +141,7 @@ async fn run_and_commit(
             return Err(RolledBack { depends_on_pending_hosts: false });
         }
     }
-    inspect::begin_task(&ctx, step, Reachability::Certain);
+    offline::begin_task(&ctx, step, Reachability::Certain);
     offline::examine_task(&ctx);
     let started = Instant::now();
     let outcome = match step.is_include() {
@@ -279,7 +276,7 @@ fn apply_outcome(
             FactOwner::Delegate(other) => other.as_str(),
             _ => host,
         };
-        inspect::record_assignments(ctx, (host, registered.as_slice()), (owner, &outcome));
+        offline::record_assignments(ctx, (host, registered.as_slice()), (owner, &outcome));
         for (name, fact) in &outcome.assignments {
             run.fleet.set_variable(owner, name, fact.clone());
         }
@@ -492,17 +489,6 @@ impl TaskContext<'_> {
         TaskOutcome::skipped(condition)
     }
 
-    /// Returns true if the task is read-only, so that a plan need not show it.
-    pub(crate) fn changes_nothing(&self) -> bool {
-        let name = playbook::short_name(&self.task.action.module);
-        // `changed_when` can declare a change even for a read-only module.
-        if let Some(changed_when) = &self.task.changed_when {
-            return matches!(changed_when.data(), language::yaml::Data::Bool(false));
-        }
-        modules::registry::is_read_only(name)
-            || controller_actions::has_trait(name, Trait::ReadOnly)
-    }
-
     /// Evaluates `when` and, if it is true, runs the task with its retries. If the condition is
     /// unknown at plan time, so is the outcome.
     async fn run_if_condition_holds(&self, scope: &HostScope) -> TaskOutcome {
@@ -539,7 +525,7 @@ impl TaskContext<'_> {
                 return self
                     .plan_possible_run(
                         scope,
-                        format!("may run: its condition depends on {cause}"),
+                        self.wait_for_unknown("may run: its condition depends on", &cause),
                         true,
                     )
                     .await;

@@ -13,6 +13,7 @@ use language::diagnostic::Diagnostic;
 use language::template::Binding;
 use language::vault::Vault;
 use plan::calls::{CallLog, HostCalls};
+use plan::causes::Cause;
 use plan::fingerprint::Fingerprinter;
 use playbook::DuplicateKeyPolicy;
 use remote::Remotes;
@@ -146,6 +147,11 @@ impl Session {
     /// Takes the calls of the last plan, or returns `None` if it cannot be applied.
     pub(crate) fn take_calls(&self) -> Option<Vec<HostCalls>> {
         self.run_options.call_log.as_ref().and_then(|log| log.take())
+    }
+
+    /// Takes what the unknown tasks of the last plan wait for.
+    pub(crate) fn take_causes(&self, plan: &plan::Plan) -> std::collections::BTreeSet<Cause> {
+        self.run_options.call_log.as_ref().map(|log| log.causes.take(plan)).unwrap_or_default()
     }
 
     /// Enables the planning options that are set. Call this before `set_fingerprinter`.

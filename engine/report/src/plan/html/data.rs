@@ -282,13 +282,7 @@ fn build_rows<'a>(
     outline: &Outline<'a>,
     diffs: &mut IndexSet<Cow<'a, str>>,
 ) -> Vec<Line<'a>> {
-    let (subject, why) = match &row.reason {
-        // Split off the general cause, which becomes a heading shared by many rows.
-        Some(reason) if row.is_unknown() => format1::split_reason(reason),
-        reason => ("", reason.as_deref().unwrap_or_default()),
-    };
-    let subject =
-        || Some(escape::escape_single_line(subject)).filter(|subject| !subject.is_empty());
+    let why = row.reason.as_deref().unwrap_or_default();
     let reason = || Some(escape::escape_multiline(why)).filter(|why| !why.is_empty());
     let cause = || {
         outline.certainty.cause_of(outline.task_label(task), row).map(|cause| {
@@ -301,7 +295,7 @@ fn build_rows<'a>(
         action: a,
         possible_action: None,
         kind: &task.module,
-        name: subject(),
+        name: None,
         script: None,
         reason: reason(),
         cause: cause(),
@@ -327,8 +321,7 @@ fn build_rows<'a>(
         name: Some(escape::escape_single_line(
             outline::multiline_script(change).map_or(&change.name, |_| ""),
         ))
-        .filter(|name| !name.is_empty())
-        .or_else(subject),
+        .filter(|name| !name.is_empty()),
         script: outline::multiline_script(change).map(escape::escape_multiline),
         reason: reason().or_else(|| change.uncertainty_note().map(Cow::Borrowed)),
         cause: cause(),

@@ -44,7 +44,9 @@ pub(crate) async fn fetch(
     };
     let (source, dest) = (required_argument("src")?, required_argument("dest")?);
     if let Some(cause) = source.first_unknown().or(dest.first_unknown()) {
-        return Ok(ActionResult::unknown(format!("fetches a file that depends on {cause}")));
+        return Ok(ActionResult::unknown(
+            ctx.wait_for_unknown("fetches a file that depends on", cause),
+        ));
     }
     for (name, value) in [("source", source), ("dest", dest)] {
         if matches!(value.reveal(), Value::List(_) | Value::Map(_)) {

@@ -1,8 +1,8 @@
 //! `pause`: waits for a given time, or until the user presses Enter.
 
 use crate::apply::context::TaskContext;
+use crate::apply::context::duration::checked_duration;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::task::duration::checked_duration;
 use language::diagnostic::Result;
 use plan::event::Event;
 use protocol::arguments::FromValue;

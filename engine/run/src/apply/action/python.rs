@@ -70,7 +70,7 @@ async fn run_plugin(
         let change = Change::new(Action::Run, "action", name);
         return Ok(ActionResult {
             changes: vec![change],
-            ..ActionResult::unknown(format!("depends on {cause}"))
+            ..ActionResult::unknown(ctx.wait_for_unknown("depends on", cause))
         });
     }
     if must_not_execute() {

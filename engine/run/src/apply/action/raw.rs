@@ -1,6 +1,7 @@
 //! `raw` and `wait_for_connection`, which work without an agent on the host.
 
 use crate::apply::context::TaskContext;
+use crate::apply::context::duration::checked_duration;
 use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
 use crate::apply::module::mark_changes_unknown;
 use crate::apply::module::request::working_directory;
@@ -8,7 +9,6 @@ use crate::apply::module::resumed_checks;
 use crate::apply::module::target::resolve_target;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
-use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
 use formats::shell::single_quoted;
@@ -32,7 +32,9 @@ pub(crate) async fn raw(
         ));
     };
     if let Some(cause) = command_line.first_unknown() {
-        return Ok(ActionResult::unknown(format!("runs a command that depends on {cause}")));
+        return Ok(ActionResult::unknown(
+            ctx.wait_for_unknown("runs a command that depends on", cause),
+        ));
     }
     let redacted_line = command_line.redacted().to_string();
     let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault());

@@ -2,9 +2,9 @@
 //! compares it with the record.
 
 use super::TaskContext;
-use crate::apply::module::target::become_user_name;
 use crate::apply::outcome::no_log::hide_change;
 use crate::apply::outcome::{PlannedCall, TaskOutcome, UnreportedChange};
+use crate::apply::run::connection_options::ConnectionOptions;
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::diagnostic::Kind as ErrorKind;
@@ -139,6 +139,15 @@ impl TaskContext<'_> {
         self.run.options.call_log.as_deref().filter(|_| mode.is_plan() || mode.will_be_applied())
     }
 
+    /// Records that the task waits for an unknown expression, and returns the reason to show.
+    /// `clause` precedes the expression, as in `runs for items that depend on`.
+    pub(crate) fn wait_for_unknown(&self, clause: &str, expression: &str) -> String {
+        if let Some(log) = self.call_log() {
+            log.causes.record(&self.task_info.path, expression);
+        }
+        format!("{clause} {expression}")
+    }
+
     /// Returns true if the task runs a command line, whose change does not show its other arguments.
     pub(crate) fn runs_command(&self) -> bool {
         controller_actions::traits(short_name(&self.task.action.module)).runs_command
@@ -269,6 +278,22 @@ impl TaskContext<'_> {
             mark_disturbed();
         }
     }
+}
+
+/// Returns the name of the user that a task becomes, if any. `delegate` is its rendered
+/// `delegate_to`. A name that cannot be rendered is unknown; the task reports the error if it runs.
+fn become_user_name(ctx: &TaskContext<'_>, scope: &HostScope, delegate: &Value) -> Option<Value> {
+    let unknown = || Some(Value::unknown("become_user"));
+    let delegate_scope = match delegate.reveal() {
+        _ if ctx.task.action.local => Some(scope.for_other_host("localhost")),
+        Value::Null => None,
+        // The delegate's variables take precedence over the task's keywords.
+        Value::Unknown(_) => return unknown(),
+        name => Some(scope.for_other_host(&name.to_string())),
+    };
+    let target = delegate_scope.as_ref().unwrap_or(scope);
+    let options = ConnectionOptions::new(ctx.run, scope, target, ctx.inherited);
+    options.become_user_name().unwrap_or_else(|_| unknown())
 }
 
 /// Returns true for a package whose exact version is known only after apply.

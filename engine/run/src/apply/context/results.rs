@@ -1,15 +1,80 @@
 //! A task's registered variables, and the results visible to its own expressions.
 
 use super::TaskContext;
+use super::keywords::{condition_list, condition_source};
 use crate::apply::outcome::TaskOutcome;
-use crate::vars::{HostScope, TaskResults};
-use language::diagnostic::{Diagnostic, Kind};
+use crate::apply::outcome::action_result::ActionResult;
+use crate::vars::{HostScope, TaskResults, UncertainNames};
+use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
-use plan::event::Status;
+use language::template::Condition;
+use plan::event::{Changed, Status};
+use playbook::controller_actions::{self, Trait};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 
 impl TaskContext<'_> {
+    /// Applies `changed_when` and `failed_when`.
+    pub(crate) fn apply_result_conditions(
+        &self,
+        scope: &HostScope,
+        result: ActionResult,
+    ) -> Result<TaskOutcome> {
+        let mut outcome = TaskOutcome::of(result, self.register_name());
+        if matches!(outcome.status, Status::Unreachable | Status::Skipped) || outcome.is_task_error
+        {
+            return Ok(outcome);
+        }
+        if let Some(node) = &self.task.changed_when {
+            match self.evaluate_conditions(
+                &condition_list(node),
+                &self.scope_with_result(scope, &outcome),
+            ) {
+                Ok((condition_result, _)) => outcome.apply_changed_when(match condition_result {
+                    Condition::True => Changed::Yes,
+                    Condition::False => Changed::No,
+                    Condition::Unknown(_) => Changed::Unknown,
+                }),
+                Err(error) => outcome.fail_with_condition_error("changed_when", &error),
+            }
+        }
+        if let Some(node) = &self.task.failed_when {
+            match self.evaluate_conditions(
+                &condition_list(node),
+                &self.scope_with_result(scope, &outcome),
+            ) {
+                Ok((condition_result, _)) => outcome.apply_failed_when(
+                    condition_result == Condition::True,
+                    &condition_source(node),
+                ),
+                Err(error) => outcome.fail_with_condition_error("failed_when", &error),
+            }
+        }
+        Ok(outcome)
+    }
+
+    /// Returns true if the task is read-only, so that a plan need not show it.
+    pub(crate) fn changes_nothing(&self) -> bool {
+        let name = playbook::short_name(&self.task.action.module);
+        // `changed_when` can declare a change even for a read-only module.
+        if let Some(changed_when) = &self.task.changed_when {
+            return matches!(changed_when.data(), language::yaml::Data::Bool(false));
+        }
+        modules::registry::is_read_only(name)
+            || controller_actions::has_trait(name, Trait::ReadOnly)
+    }
+
+    /// Marks these host variables as unknown in the plan, each with its origin, and returns them.
+    pub(crate) fn mark_variables_unknown(
+        &self,
+        may_set: Vec<(UncertainNames, String)>,
+    ) -> Vec<(UncertainNames, String)> {
+        for (names, origin) in &may_set {
+            self.run.fleet.add_uncertain_variables(self.host, names.clone(), origin.clone());
+        }
+        may_set
+    }
+
     /// Returns the value to register under `name`: secret if the result is hidden, and with its
     /// unknown entries labelled by that name.
     pub(crate) fn value_to_register(&self, outcome: &TaskOutcome, name: &str) -> Value {

@@ -197,7 +197,9 @@ pub(crate) async fn status(
     args: Map,
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(ActionResult::unknown(format!("queries an async job that depends on {cause}")));
+        return Ok(ActionResult::unknown(
+            ctx.wait_for_unknown("queries an async job that depends on", cause),
+        ));
     }
     let validation =
         modules::registry::find("async_status").map(|module| (module.check)(&args)).transpose();

@@ -33,26 +33,6 @@ pub(crate) fn resolve_target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result
     Ok(Target { connection, user: options.become_user()?, delegate })
 }
 
-/// Returns the name of the user that a task becomes, if any. `delegate` is its rendered
-/// `delegate_to`. A name that cannot be rendered is unknown; the task reports the error if it runs.
-pub(crate) fn become_user_name(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    delegate: &Value,
-) -> Option<Value> {
-    let unknown = || Some(Value::unknown("become_user"));
-    let delegate_scope = match delegate.reveal() {
-        _ if ctx.task.action.local => Some(scope.for_other_host("localhost")),
-        Value::Null => None,
-        // The delegate's variables take precedence over the task's keywords.
-        Value::Unknown(_) => return unknown(),
-        name => Some(scope.for_other_host(&name.to_string())),
-    };
-    let target = delegate_scope.as_ref().unwrap_or(scope);
-    let options = ConnectionOptions::new(ctx.run, scope, target, ctx.inherited);
-    options.become_user_name().unwrap_or_else(|_| unknown())
-}
-
 /// The controller, as the user who runs `engine`.
 pub(crate) fn controller_target() -> Target {
     Target {

@@ -1,13 +1,13 @@
 //! Plans a task that may or may not run. If possible, it is planned as if it ran; otherwise the plan
 //! shows its arguments.
 
-use super::loops::LoopItems;
-use super::offline;
 use crate::apply::action::{add_host, run_action};
 use crate::apply::context::{TaskContext, calls};
+use crate::apply::loop_items::LoopItems;
 use crate::apply::module::arguments::{content, render_known_arguments};
 use crate::apply::module::target::changed_delegate;
 use crate::apply::module::{http, mark_changes_unknown, placeholder, subject};
+use crate::apply::offline;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;

@@ -4,8 +4,9 @@
 mod candidates;
 mod unknown;
 
-use super::loops::{LoopItems, combine_items};
+use super::loops::combine_items;
 use crate::apply::context::TaskContext;
+use crate::apply::loop_items::LoopItems;
 use crate::apply::module::arguments::render_arguments;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
@@ -154,7 +155,7 @@ async fn plan_if_skip_is_doubtful(ctx: &TaskContext<'_>, step: &Step) -> Option<
             (ctx.slot, ctx.snapshot),
         )
     };
-    let reason = format!("may include: its condition depends on {cause}");
+    let reason = ctx.wait_for_unknown("may include: its condition depends on", &cause);
     Some(unknown_outcome(&ctx, step, reason).await)
 }
 
@@ -234,9 +235,9 @@ fn evaluate_include(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecisio
     let items = match ctx.loop_items(task_loop).or_else(|error| ctx.defer_loop_error(error)) {
         Ok(LoopItems::Known(items)) => items,
         Ok(LoopItems::Unknown(cause)) => {
-            return Ok(IncludeDecision::Unknown(format!(
-                "includes for items that depend on {cause}"
-            )));
+            return Ok(IncludeDecision::Unknown(
+                ctx.wait_for_unknown("includes for items that depend on", &cause),
+            ));
         }
         Err(error) => match ctx.evaluate_conditions(&ctx.inherited.when, &ctx.scope) {
             Ok((Condition::False, condition)) => {
@@ -305,14 +306,16 @@ fn evaluate_item(
         (Condition::True, _) => {}
         (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
         (Condition::Unknown(cause), _) => {
-            return Ok(IncludeDecision::Unknown(format!(
-                "may include: its condition depends on {cause}"
-            )));
+            return Ok(IncludeDecision::Unknown(
+                ctx.wait_for_unknown("may include: its condition depends on", &cause),
+            ));
         }
     }
     let args = render_arguments(ctx, scope)?;
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(IncludeDecision::Unknown(format!("includes tasks that depend on {cause}")));
+        return Ok(IncludeDecision::Unknown(
+            ctx.wait_for_unknown("includes tasks that depend on", cause),
+        ));
     }
     match resolve_include(ctx, step, scope, locals, &args) {
         Ok(request) => Ok(IncludeDecision::Requested(vec![request])),

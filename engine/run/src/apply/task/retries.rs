@@ -5,17 +5,17 @@ mod last_result;
 
 use crate::apply::action;
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::{condition_list, condition_source};
+use crate::apply::context::duration::checked_duration;
+use crate::apply::context::keywords::condition_list;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::diff::diff;
 use crate::apply::run::redaction::Redactor;
-use crate::apply::task::duration::checked_duration;
 use crate::vars::HostScope;
 use language::diagnostic::{Kind, Result};
 use language::locks::lock;
 use language::template::Condition;
-use plan::event::{Changed, Event, Status};
+use plan::event::{Event, Status};
 use protocol::value::Value;
 use std::time::{Duration, Instant};
 
@@ -199,44 +199,5 @@ impl TaskContext<'_> {
             result.returns.insert("diff".into(), diff);
         }
         result
-    }
-
-    /// Applies `changed_when` and `failed_when`.
-    pub(super) fn apply_result_conditions(
-        &self,
-        scope: &HostScope,
-        result: ActionResult,
-    ) -> Result<TaskOutcome> {
-        let mut outcome = TaskOutcome::of(result, self.register_name());
-        if matches!(outcome.status, Status::Unreachable | Status::Skipped) || outcome.is_task_error
-        {
-            return Ok(outcome);
-        }
-        if let Some(node) = &self.task.changed_when {
-            match self.evaluate_conditions(
-                &condition_list(node),
-                &self.scope_with_result(scope, &outcome),
-            ) {
-                Ok((condition_result, _)) => outcome.apply_changed_when(match condition_result {
-                    Condition::True => Changed::Yes,
-                    Condition::False => Changed::No,
-                    Condition::Unknown(_) => Changed::Unknown,
-                }),
-                Err(error) => outcome.fail_with_condition_error("changed_when", &error),
-            }
-        }
-        if let Some(node) = &self.task.failed_when {
-            match self.evaluate_conditions(
-                &condition_list(node),
-                &self.scope_with_result(scope, &outcome),
-            ) {
-                Ok((condition_result, _)) => outcome.apply_failed_when(
-                    condition_result == Condition::True,
-                    &condition_source(node),
-                ),
-                Err(error) => outcome.fail_with_condition_error("failed_when", &error),
-            }
-        }
-        Ok(outcome)
     }
 }

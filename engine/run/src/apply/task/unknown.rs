@@ -2,13 +2,12 @@
 //! that they may produce are unknown from then on, and are never guessed. An apply that depends on
 //! an unknown value fails.
 
-use super::loops::LoopItems;
 use super::loops::common_delegate;
-use super::offline::inspect::{self, Reachability};
-use super::{handlers, include, offline};
+use super::{handlers, include};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
 use crate::apply::module::arguments::render_arguments;
+use crate::apply::offline::{self, Reachability};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::Run;
@@ -171,7 +170,7 @@ pub(crate) async fn plan_possible_rescue(
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
     };
     let reason = "runs only if a task before it fails";
-    inspect::begin_task(
+    offline::begin_task(
         &ctx,
         step,
         Reachability::Possible("it runs only if a task before it fails"),
@@ -224,7 +223,7 @@ pub(crate) async fn plan_possibly_included_task(
     );
     let ctx =
         TaskContext { started, uncertain_include: Some(uncertain_include.clone()), ..base_ctx };
-    inspect::begin_task(&ctx, step, Reachability::Possible("it may or may not be included"));
+    offline::begin_task(&ctx, step, Reachability::Possible("it may or may not be included"));
     offline::examine_task(&ctx);
     // The task's own condition may rule it out, for every item.
     let scope = match task.looped {
@@ -316,22 +315,6 @@ impl TaskContext<'_> {
         may_set
     }
 
-    /// Returns the scope of each loop item for which a task that may run would act, or the task's
-    /// own scope if it has no loop.
-    pub(super) fn possible_item_scopes(&self) -> Vec<HostScope> {
-        let Some(task_loop) = &self.task.looped else {
-            return vec![self.scope.with_no_log(self.evaluate_no_log(&self.scope))];
-        };
-        let (Ok(LoopItems::Known(items)), Ok(control)) =
-            (without_executing(|| self.loop_items(task_loop)), self.read_loop_control())
-        else {
-            return vec![self.scope_with_unknown_item("the loop's items")];
-        };
-        let scopes = (0..items.len())
-            .map(|number| self.scope.with_locals(control.loop_variables(&items, number)));
-        scopes.map(|scope| scope.with_no_log(self.evaluate_no_log(&scope))).collect()
-    }
-
     /// Reports a task that the plan does not reach, so that it is listed in the plan.
     fn report_possible_run(&self, outcome: &TaskOutcome, items: &[TaskOutcome]) {
         if !self.run.mode.predicts_apply() {
@@ -361,17 +344,6 @@ impl TaskContext<'_> {
             Some(uncertain_include) => format!("which {} may set", uncertain_include.name),
             None => format!("which the task `{}` may set", self.task_info.name),
         }
-    }
-
-    /// Marks these host variables as unknown in the plan, each with its origin, and returns them.
-    pub(crate) fn mark_variables_unknown(
-        &self,
-        may_set: Vec<(UncertainNames, String)>,
-    ) -> Vec<(UncertainNames, String)> {
-        for (names, origin) in &may_set {
-            self.run.fleet.add_uncertain_variables(self.host, names.clone(), origin.clone());
-        }
-        may_set
     }
 }
 

@@ -21,7 +21,9 @@ pub(crate) fn add_host(
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
         record_possible_host(ctx, scope, args.clone(), cause);
-        return Ok(ActionResult::unknown(format!("adds a host that depends on {cause}")));
+        return Ok(ActionResult::unknown(
+            ctx.wait_for_unknown("adds a host that depends on", cause),
+        ));
     }
     let name = ["name", "hostname", "host"].iter().find_map(|n| args.shift_remove(*n));
     let Some(name) = name.map(|n| n.reveal().to_string()).filter(|n| !n.is_empty()) else {
@@ -84,7 +86,9 @@ pub(crate) fn group_by(
 ) -> Result<ActionResult> {
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
         record_possible_group(ctx, scope, args, cause);
-        return Ok(ActionResult::unknown(format!("groups by a key that depends on {cause}")));
+        return Ok(ActionResult::unknown(
+            ctx.wait_for_unknown("groups by a key that depends on", cause),
+        ));
     }
     let Some(key) = args.get("key") else {
         return Err(Box::new(

@@ -3,11 +3,12 @@
 
 use super::{candidates, resolve_include};
 use crate::apply::context::{TaskContext, UncertainInclude};
+use crate::apply::loop_items::LoopItems;
 use crate::apply::module::arguments::render_arguments;
 use crate::apply::module::mark_changes_unknown;
+use crate::apply::offline;
 use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget, expand_include};
-use crate::apply::task::loops::LoopItems;
-use crate::apply::task::{offline, unknown};
+use crate::apply::task::unknown;
 use crate::graph::Step;
 use crate::vars::prediction::without_executing;
 use crate::vars::{HostScope, RoleInstance, UncertainNames};

@@ -9,7 +9,7 @@ mod conditions;
 mod content;
 mod guesses;
 mod handlers;
-pub(crate) mod inspect;
+mod inspect;
 mod preflight;
 mod reads;
 mod resources;
@@ -33,6 +33,9 @@ use crate::vars::HostScope;
 use conditions::UnknownConditions;
 pub(super) use conditions::possible_include_conditions;
 pub(super) use guesses::examine_task;
+pub(super) use inspect::{
+    Reachability, begin_task, end_batch, end_play, record_assignments, record_secret_arguments,
+};
 use language::confinement::{Identity, IdentityBuilder, describe_identities};
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::{lock, read};

@@ -1,9 +1,9 @@
 //! The unknown conditions under which a task runs.
 
 use crate::apply::context::TaskContext;
+use crate::apply::loop_items::LoopItems;
 use crate::apply::module::arguments::render_arguments;
 use crate::apply::run::batch::includes::IncludeRequest;
-use crate::apply::task::loops::LoopItems;
 use crate::declarations::{Declaration, describe_unknown_inputs};
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
