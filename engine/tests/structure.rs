@@ -138,6 +138,31 @@ fn apply_is_layered() {
     assert_layers("engine/run/src", &["apply"], &layers.split(' ').collect::<Vec<_>>());
 }
 
+#[test]
+fn the_files_of_the_ledger_have_no_import_cycles() {
+    let mut modules = product_modules(&repository_path("modules/host/src"));
+    modules.retain(|module| module.name.len() > 2 && module.name[..2] == ["records", "ledger"]);
+    let mut imports = DiGraphMap::<&[String], ()>::new();
+    for module in &modules {
+        for path in module.paths.iter().map(|path| &path.segments) {
+            let levels_up = path.iter().take_while(|segment| *segment == "super").count();
+            let absolute = match levels_up {
+                0 if path[0] == "crate" => path[1..].to_vec(),
+                0 => continue,
+                _ => [&module.name[..module.name.len() - levels_up], &path[levels_up..]].concat(),
+            };
+            let candidates = modules.iter().filter(|other| absolute.starts_with(&other.name));
+            let Some(imported) = candidates.max_by_key(|other| other.name.len()) else { continue };
+            // A module and its submodules are one unit.
+            if !module.name.starts_with(&imported.name) {
+                imports.add_edge(&module.name, &imported.name, ());
+            }
+        }
+    }
+    assert!(imports.edge_count() > 150, "{} imports", imports.edge_count());
+    assert_eq!(tarjan_scc(&imports).into_iter().find(|cycle| cycle.len() > 1), None);
+}
+
 /// A file that its parent module does not declare would never be compiled.
 #[test]
 fn every_test_file_is_declared() {

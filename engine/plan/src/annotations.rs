@@ -32,6 +32,14 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uses_footprints: bool,
+    /// `--prune-only`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub prune_only: Vec<protocol::change::ResourcePattern>,
+    /// `--prune-except`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub prune_except: Vec<protocol::change::ResourcePattern>,
     /// True if the plan was made with `--observe`.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]

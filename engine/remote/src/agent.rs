@@ -98,6 +98,8 @@ pub(crate) struct Agent {
     exited: watch::Receiver<bool>,
     /// The prefetched names in the agent's ledger, until they are taken.
     ledger_names: Mutex<Option<Reply>>,
+    /// That reply, once it has been received.
+    task_owners: tokio::sync::Mutex<Option<undeclared::TaskOwners>>,
 }
 
 /// The pending reply to a query.
@@ -238,6 +240,7 @@ impl Agent {
             started_as: None,
             is_login_recorded: AtomicBool::new(false),
             ledger_names: Mutex::default(),
+            task_owners: tokio::sync::Mutex::default(),
         })
     }
 

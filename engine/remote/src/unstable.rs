@@ -75,6 +75,15 @@ pub async fn take_task_owners(remotes: &Remotes, host: &str) -> Option<TaskOwner
     Some(all)
 }
 
+/// Returns the last runs in the ledgers of a host's live agents. It sends no message.
+pub async fn last_runs(remotes: &Remotes, host: &str) -> Vec<protocol::wire::Encoded> {
+    let mut runs = Vec::new();
+    for agent in remotes.live_agents(host) {
+        runs.extend(agent.task_owners().await.into_iter().flat_map(|owners| owners.last_runs));
+    }
+    runs
+}
+
 /// Sets the callback that returns a host's `become` settings. It is called only if the login user
 /// needs a root-owned agent.
 pub fn set_become_lookup(

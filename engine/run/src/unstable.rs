@@ -4,4 +4,5 @@ pub use crate::apply::maintenance::projects::Adoptable;
 pub use crate::apply::maintenance::work_left::{WorkKind, WorkLeft};
 pub use crate::apply::run::mode::Mode;
 pub use crate::apply::run::options::RunOptions;
+pub use crate::apply::run::pruning::{PruneDecision, PruneSelection};
 pub use crate::apply::run::{RunParts, has_abandoned_wave, new_run, options_of};

@@ -3,6 +3,7 @@
 
 pub(super) mod attempts;
 pub(super) mod execution;
+mod prune_first;
 mod saved_plan;
 mod signals;
 mod summary;
@@ -186,6 +187,7 @@ impl Apply {
         session.enable_planning_options(&self.planning);
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.to_settings())?;
+        session.set_prune_selection(self.prune.selection());
         if let Some(run) = &self.take_over {
             session.set_takeover(run);
         } else if self.resume {
@@ -232,6 +234,11 @@ impl Apply {
             if self.check || !plan.totals().has_work() && !run.has_undecided_resources() {
                 return Ok(code);
             }
+            let decision = run.take_prune_decision();
+            if let Some(error) = decision.outdated_checkout.clone().filter(|_| !should_confirm) {
+                return Err(vec![error.note("nothing was changed")]);
+            }
+            session.set_prune_decision(decision);
             let question = match code {
                 EXIT_DONE => "Apply these changes?",
                 EXIT_UNREACHABLE => "Apply these changes to the hosts that can be reached?",
@@ -256,6 +263,8 @@ impl Apply {
                 calls: annotations.calls,
                 fail_on: annotations.fail_on,
             });
+        } else if self.prune.to_settings().is_some() {
+            prune_first::decide(&mut session)?;
         }
         self.warn_if_no_terminal();
         if !self.is_nested {

@@ -205,6 +205,7 @@ impl Plan {
         session.enable_planning_options(&self.planning);
         session.set_targets(&self.target.target)?;
         session.set_prune(self.prune.to_settings())?;
+        session.set_prune_selection(self.prune.selection());
         let pending = MachineScope::for_session(&session)?
             .show_plan(self.out.is_none() && self.show.is_text() && self.rules.is_empty())?;
         if pending == PendingMachineChanges::Boot {

@@ -206,6 +206,8 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     let mut annotations = Annotations::default();
     annotations.names_delegates = true;
     annotations.uses_footprints = true;
+    annotations.prune_only.clone_from(&session.prune_selection().only);
+    annotations.prune_except.clone_from(&session.prune_selection().except);
     annotations.is_observed = session.observes();
     annotations.ansible_core = language::unstable::core_version::description();
     annotations.calls = session.take_calls();

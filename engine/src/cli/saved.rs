@@ -302,6 +302,10 @@ pub(super) fn validate(
     }
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).to_settings())?;
+    session.set_prune_selection(run::unstable::PruneSelection {
+        only: annotations.prune_only.clone(),
+        except: annotations.prune_except.clone(),
+    });
     // Every release that prunes within plays also names delegates.
     if !annotations.names_delegates {
         session.prune_after_plays();
@@ -311,6 +315,7 @@ pub(super) fn validate(
     }
     let (mut plan, run) =
         run_plan_with(recorder, &session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+    session.set_prune_decision(run.take_prune_decision());
     let new_inputs = saved.new_inputs(&inputs::recorded_digests());
     if !new_inputs.is_empty() {
         let error = new_inputs

@@ -8,6 +8,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod blocks;
+mod operations;
 mod playbook;
 mod pruning;
 mod tampering;

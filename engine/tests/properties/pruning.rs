@@ -175,9 +175,14 @@ fn check(seed: u64) {
         let command = if is_last || rng.below(2) == 0 { PRUNE } else { "apply --yes site.yaml" };
         let (code, output) = host.try_run(command, &[]);
         log += &format!("== {command}\n{output}");
-        assert_eq!(code, Some(if fails_at.is_some() { 3 } else { 0 }), "{log}");
+        // A key that has outlived its task is work left.
+        let has_kept_key = output.contains("access is not revoked");
+        let expected = if has_kept_key { 2 } else { 0 };
+        assert_eq!(code, Some(if fails_at.is_some() { 3 } else { expected }), "{log}");
         if fails_at.is_none() {
-            let (code, drift) = host.try_run("drift", &[]);
+            let drift =
+                if command == PRUNE && !has_kept_key { "drift" } else { "drift --ignore=SSH\t*" };
+            let (code, drift) = host.try_run(drift, &[]);
             assert!(code == Some(0) && drift.contains("Drift: none on 1 host."), "{log}\n{drift}");
         }
     }

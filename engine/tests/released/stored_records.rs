@@ -7,6 +7,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::Path;
 
 const APPLY: &str = "apply --yes -i hosts site.yaml --project shop";
+const RELEASES: [&str; 2] = ["9a7c455f", "907c5814"];
 const UNDO: &str = "undo --yes -i hosts --project shop";
 const HOSTS_AFTER_RUN: &str =
     "old\nnew\n# BEGIN ANSIBLE MANAGED BLOCK\nours\n# END ANSIBLE MANAGED BLOCK\n";
@@ -39,8 +40,8 @@ fn project_from(fixture: &str) -> Project {
 }
 
 /// Returns the project `records`, with its files as the recorded run left them.
-fn applied_project() -> Project {
-    let project = project_from("9a7c455f/records");
+fn applied_project(release: &str) -> Project {
+    let project = project_from(&format!("{release}/records"));
     project.write("out/conf/settings", "workers=2\n");
     project.write("out/motd", "welcome\n");
     project.write("out/hosts", HOSTS_AFTER_RUN);
@@ -64,44 +65,48 @@ fn output_files(project: &Project) -> Vec<String> {
 
 #[test]
 fn drift_compares_with_the_ledger() {
-    let project = applied_project();
-    project.run(0, "drift -i hosts");
+    for project in RELEASES.map(applied_project) {
+        project.run(0, "drift -i hosts");
 
-    project.write("out/conf/settings", "workers=9\n");
-    project.write("out/hosts", HOSTS_AFTER_RUN.replace("new\n", ""));
-    project.write("out/obsolete", "back\n");
-    std::fs::remove_file(project.path("out/current")).unwrap();
-    let report = project.run(2, "drift -i hosts");
-    for expected in ["out/conf/settings", "+ link out/current", "out/hosts", "- file out/obsolete"]
-    {
-        assert!(report.contains(expected), "{expected}: {report}");
+        project.write("out/conf/settings", "workers=9\n");
+        project.write("out/hosts", HOSTS_AFTER_RUN.replace("new\n", ""));
+        project.write("out/obsolete", "back\n");
+        std::fs::remove_file(project.path("out/current")).unwrap();
+        let report = project.run(2, "drift -i hosts");
+        for expected in
+            ["out/conf/settings", "+ link out/current", "out/hosts", "- file out/obsolete"]
+        {
+            assert!(report.contains(expected), "{expected}: {report}");
+        }
+        assert!(!report.contains("motd"), "{report}");
     }
-    assert!(!report.contains("motd"), "{report}");
 }
 
 #[test]
 fn prune_removes_only_what_the_recorded_run_created() {
-    let project = applied_project();
-    // The same playbook has no orphans, so today's IDs are the recorded ones.
-    project.run(0, &format!("{APPLY} --prune --prune-max 99"));
-    assert_eq!(output_files(&project), ["conf", "current", "hosts", "motd"]);
-    assert_eq!(project.lines("out/hosts").len(), 5);
+    for project in RELEASES.map(applied_project) {
+        // The same playbook has no orphans, so today's IDs are the recorded ones.
+        project.run(0, &format!("{APPLY} --prune --prune-max 99"));
+        assert_eq!(output_files(&project), ["conf", "current", "hosts", "motd"]);
+        assert_eq!(project.lines("out/hosts").len(), 5);
 
-    project.write("site.yaml", "- {hosts: all, gather_facts: false, tasks: []}");
-    let output = project.run(0, &format!("{APPLY} --prune --prune-max 99"));
-    assert_eq!(output_files(&project), ["hosts", "motd"], "{output}");
-    assert_eq!(project.lines("out/hosts"), ["old"], "{output}");
+        project.write("site.yaml", "- {hosts: all, gather_facts: false, tasks: []}");
+        let output = project.run(0, &format!("{APPLY} --prune --prune-max 99"));
+        assert_eq!(output_files(&project), ["hosts", "motd"], "{output}");
+        assert_eq!(project.lines("out/hosts"), ["old"], "{output}");
+    }
 }
 
 #[test]
 fn undo_restores_the_state_before_the_recorded_run() {
-    let project = applied_project();
-    let output = project.run(0, UNDO);
-    assert_eq!(output_files(&project), ["hosts", "motd", "obsolete"], "{output}");
-    assert_eq!(
-        ["out/hosts", "out/motd", "out/obsolete"].map(|name| project.lines(name).concat()),
-        ["old", "by hand", "legacy"]
-    );
+    for project in RELEASES.map(applied_project) {
+        let output = project.run(0, UNDO);
+        assert_eq!(output_files(&project), ["hosts", "motd", "obsolete"], "{output}");
+        assert_eq!(
+            ["out/hosts", "out/motd", "out/obsolete"].map(|name| project.lines(name).concat()),
+            ["old", "by hand", "legacy"]
+        );
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ pub(crate) mod galaxy;
 pub(crate) mod launcher;
 pub(crate) mod project;
 pub(crate) mod source;
+pub(crate) mod team;
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};

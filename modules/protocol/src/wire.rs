@@ -253,6 +253,8 @@ pub enum FromAgent {
         names: UndeclaredResources,
         /// The sources of each inventory that they have tasks from.
         inventories: Vec<(crate::ledger::TaskOwner, Vec<String>)>,
+        /// The last run of each project, host name and inventory.
+        last_runs: Encoded,
     },
     /// The response to `FindUndeclared`.
     Undeclared(UndeclaredResources),

@@ -5,15 +5,17 @@ use language::diagnostic::Result;
 use language::locks::lock;
 use protocol::ledger::{Run, TaskOwner};
 use protocol::messages::UndeclaredResources;
-use protocol::wire::{FromAgent, ToAgent};
+use protocol::wire::{Encoded, FromAgent, ToAgent};
 
 /// The owners that ledgers have tasks of.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub struct TaskOwners {
     /// The project and host names.
     pub names: Vec<TaskOwner>,
     /// The sources of each inventory that they have tasks from.
     pub inventories: Vec<(TaskOwner, Vec<String>)>,
+    /// The last runs in each ledger.
+    pub last_runs: Vec<Encoded>,
 }
 
 impl Agent {
@@ -39,15 +41,23 @@ impl Agent {
         *lock(&self.ledger_names) = reply.ok();
     }
 
-    /// Takes the reply to `request_task_owners`; `None` if there is none.
+    /// Returns the reply to `request_task_owners`; `None` if there is none.
+    pub(crate) async fn task_owners(&self) -> Option<TaskOwners> {
+        let mut owners = self.task_owners.lock().await;
+        let reply = lock(&self.ledger_names).take();
+        if let Some(reply) = reply
+            && let Ok(FromAgent::TaskOwners { names, inventories, last_runs }) =
+                reply.receive().await
+        {
+            let names = names.names.into_iter().map(|entry| entry.name).collect();
+            *owners = Some(TaskOwners { names, inventories, last_runs: vec![last_runs] });
+        }
+        owners.clone()
+    }
+
+    /// Like `task_owners`, but only once, because recording the run outdates the reply.
     pub(crate) async fn take_task_owners(&self) -> Option<TaskOwners> {
-        let reply = lock(&self.ledger_names).take()?;
-        let FromAgent::TaskOwners { names, inventories } = reply.receive().await.ok()? else {
-            return None;
-        };
-        Some(TaskOwners {
-            names: names.names.into_iter().map(|entry| entry.name).collect(),
-            inventories,
-        })
+        self.task_owners().await?;
+        self.task_owners.lock().await.take()
     }
 }

@@ -1,6 +1,7 @@
 //! Operations on ledgers rather than playbooks: checking for drift, pruning, undoing, and injecting
 //! drift for `engine test`.
 
+mod clones;
 pub(crate) mod drift;
 pub(crate) mod inject_drift;
 pub(crate) mod ledgers;

@@ -248,7 +248,7 @@ async fn run_selected(
                 "the run stops at wave {} of `{name}`: a host that no longer matches the plan may be out of service",
                 number + 1
             )));
-            run.stop();
+            run.stop_after_failures();
         }
         if run.is_stopped() {
             batch_hosts
@@ -288,7 +288,7 @@ async fn run_selected(
         offline::end_batch(run, &batch, &steps).await;
         if failed_count == size || ends_update(failed_count) || run.has_exceeded_max_failures() {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
-            run.stop();
+            run.stop_after_failures();
         }
         if has_play_ended {
             for host in batches.flat_map(|(_, hosts)| hosts) {
@@ -417,7 +417,7 @@ pub(crate) async fn run_handlers(
     }
     if count_failed(run, &hosts) == batch.size() {
         // As in a play, a rolling update ends when a whole batch has failed.
-        run.stop();
+        run.stop_after_failures();
     }
 }
 

@@ -128,6 +128,8 @@ pub struct Run {
 pub(crate) struct Termination {
     /// True once the run must not start new work.
     stopped: AtomicBool,
+    /// True if anything but the failures of hosts has stopped the run.
+    aborted: AtomicBool,
     /// True once more hosts in a batch have failed than `max_fail_percentage` allows.
     exceeded_max_failures: AtomicBool,
     /// The input errors that stopped the run.
@@ -275,6 +277,17 @@ impl Run {
 
     /// Stops the run from starting new work. Work in progress is allowed to finish.
     pub fn stop(&self) {
+        self.termination.aborted.store(true, Ordering::Relaxed);
+        self.stop_after_failures();
+    }
+
+    /// Returns true if the user or an error has stopped the run.
+    pub(crate) fn is_aborted(&self) -> bool {
+        self.termination.aborted.load(Ordering::Relaxed)
+    }
+
+    /// Stops the run because hosts have failed. Access is still revoked.
+    pub(crate) fn stop_after_failures(&self) {
         if !self.termination.stopped.swap(true, Ordering::Relaxed) {
             let remotes = self.remotes.clone();
             tokio::spawn(async move { remotes.hold_pipelined_requests().await });

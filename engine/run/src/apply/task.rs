@@ -315,7 +315,7 @@ fn apply_outcome(
     result.seals = ctx.fingerprints(&outcome);
     ctx.emit_unreported_changes(&outcome);
     ctx.record_calls(&outcome);
-    irreversible::record_if_irreversible(ctx, &outcome);
+    irreversible::record_if_irreversible(ctx, &outcome, &result);
     if outcome.is_failure() {
         if run.mode.is_apply() && ctx.slot.has_turn() && ctx.slot.has_released_next() {
             // After `failed_when`, the host has answered later probes as if the task had succeeded.
@@ -342,6 +342,7 @@ fn apply_outcome(
     }
     if step.module() != "meta" || result.is_failure() {
         statistics::count_result(run, ctx.host, short_name(&ctx.task.action.module), &result);
+        ctx.record_if_unknown(&result);
     }
     let continues = !result.is_failure();
     run.observer.observe(&Event::TaskDone {

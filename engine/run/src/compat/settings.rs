@@ -228,6 +228,8 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         project: settings.project,
         targets: settings.aims,
         prune: settings.prune,
+        prune_selection: Default::default(),
+        prune_decision: None,
         prunes_after_plays: false,
         lists_as_released: false,
         unhealthy_hosts: Default::default(),

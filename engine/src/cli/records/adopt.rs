@@ -31,10 +31,10 @@ pub(super) struct Adopt {
     selection: ResourceSelection,
 }
 
-/// Decide whether the resources that an incomplete prune has kept are still wanted
+/// Decide about the resources that `engine drift` lists as work left
 ///
-/// A prune keeps a resource if it cannot tell whether the task was deleted or only skipped. This
-/// command lists the matching resources, and asks for confirmation. It changes only the records.
+/// A prune keeps a resource if it cannot tell whether the task was deleted or only skipped, and it
+/// keeps access that the project did not create. This command lists the matching resources, and asks for confirmation. It changes only the records.
 #[derive(Debug, clap::Args)]
 pub(super) struct Settle {
     /// Keep the resources, and stop reporting them
@@ -98,12 +98,12 @@ impl Settle {
         let (verdict, consequence) = if self.drop && !self.keep {
             (Verdict::Dropped, "The next `--prune` deletes these.")
         } else {
-            (Verdict::Skipped, "These stay for as long as a task may declare them.")
+            (Verdict::Skipped, "These stay, and are no longer reported.")
         };
         self.selection.decide(&Decision {
             settlement: Some(verdict),
             command: "settle",
-            if_empty: "After an incomplete prune, `engine drift` lists the resources.",
+            if_empty: "`engine drift` lists what waits for a decision.",
             consequence,
             question: "Record this decision?",
             done: "Settled",

@@ -112,11 +112,12 @@ impl Drift {
                     format_unchecked_tasks(&unverified.unchecked, session.verbosity > 0);
                 print(&changes);
                 print(&wrap::for_stdout(&format!(
-                    "{}{}\n{}{unchecked}",
+                    "{}{}\n",
                     self.format_unknown_hosts(unknown_hosts),
                     format_summary(&plan, &unverified, &work_left, has_diff_lines),
-                    format_work_left(&work_left)
                 )));
+                print(&format_work_left(&work_left));
+                print(&wrap::for_stdout(&unchecked));
             }
             Format::Json => {
                 print_json(&JsonOutput {
@@ -265,6 +266,9 @@ fn format_summary(
     let host_count = pluralize(hosts.len(), "host");
     let mut text = match (drift_counts.is_empty(), failed) {
         (true, 0) if hosts.is_empty() && !unknown.is_empty() => String::new(),
+        (true, 0) if work_left.iter().any(|work| work.kind == WorkKind::RecordGap) => {
+            "Drift: not known, because a record is incomplete.".to_owned()
+        }
         (true, 0) if unverified.unchecked.is_empty() && work_left.is_empty() => {
             format!("Drift: none on {host_count}.")
         }
@@ -295,16 +299,16 @@ fn format_summary(
 
 /// Lists what earlier runs have left to do, with the hosts that each line applies to.
 fn format_work_left(work_left: &[WorkLeft]) -> String {
-    let mut hosts_by_message: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
+    let mut hosts_by_message: IndexMap<(&str, &[String]), IndexSet<&str>> = IndexMap::new();
     for work in work_left {
-        hosts_by_message.entry(&work.message).or_default().insert(&work.host);
+        hosts_by_message.entry((&work.message, &work.hints)).or_default().insert(&work.host);
     }
-    let line = |(message, hosts): (&str, IndexSet<&str>)| {
-        format!(
-            "  {}: {}\n",
-            text::format_hosts(&Vec::from_iter(hosts)),
-            escape_single_line(message)
-        )
+    let line = |((message, hints), hosts): ((&str, &[String]), IndexSet<&str>)| {
+        let hosts = text::format_hosts(&Vec::from_iter(hosts));
+        let line =
+            wrap::for_stdout(&format!("  {hosts}: {}\n", escape_single_line(message))).to_string();
+        // A command must stay on one line to be copied.
+        hints.iter().fold(line, |lines, hint| format!("{lines}    {}\n", escape_single_line(hint)))
     };
     let lines: String = hosts_by_message.into_iter().map(line).collect();
     if lines.is_empty() { lines } else { format!("Work left:\n{lines}") }

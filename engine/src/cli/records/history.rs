@@ -79,9 +79,10 @@ fn runs_on_host<'a>(host: &str, user_ledgers: &'a [UserLedger]) -> Vec<(&'a Run,
     let mut runs: Vec<_> = all
         .filter_map(|run| Some((run, run.hosts.iter().find(|host_run| host_run.host == host)?)))
         .collect();
-    // The sort is stable, so runs in the same second keep their ledger order. IDs cannot break ties
-    // because they end with a process ID.
-    runs.sort_by_key(|(run, _)| &run.began);
+    let generations = user_ledgers.iter().flat_map(|ledger| &ledger.summary.part.generations);
+    let numbers: std::collections::HashMap<&String, u64> =
+        generations.map(|generation| (&generation.id, generation.number)).collect();
+    runs.sort_by_key(|(run, _)| numbers.get(&run.id));
     let mut seen = std::collections::HashSet::new();
     runs.retain(|(run, _)| seen.insert(&run.id));
     runs

@@ -4,8 +4,10 @@ use super::config::Config;
 use clap::Args;
 use language::diagnostic::Diagnostic;
 use language::vault::{PasswordSource, Vault, VaultPassword};
+use protocol::change::ResourcePattern;
 use report::profile::Profiler;
 use run::apply::PruneSettings;
+use run::unstable::PruneSelection;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::eprint;
@@ -272,12 +274,19 @@ pub(crate) struct PruneOptions {
     /// Maximum number of resources to delete per host
     ///
     /// By default the limit is a third of the host's managed resources, but at least 3 and at
-    /// most 10. If a host exceeds the limit, nothing is pruned on it and the host fails.
+    /// most 10. A directory tree counts as one, and access is counted separately. The limit is checked
+    /// before the first change.
     #[arg(long, value_name = "N", requires = "prune")]
     prune_max: Option<usize>,
     /// Also uninstall packages when pruning
     #[arg(long, requires = "prune")]
     prune_packages: bool,
+    /// Prune only these resources, such as `SSH key *`; `*` and `?` are wildcards (repeatable)
+    #[arg(long, value_name = "KIND NAME", requires = "prune")]
+    prune_only: Vec<ResourcePattern>,
+    /// Keep these resources, such as `* /srv/releases/*` (repeatable)
+    #[arg(long, value_name = "KIND NAME", requires = "prune")]
+    prune_except: Vec<ResourcePattern>,
 }
 
 impl PruneOptions {
@@ -290,12 +299,17 @@ impl PruneOptions {
         })
     }
 
-    /// Returns the pruning options that a plan was saved with.
+    pub(crate) fn selection(&self) -> PruneSelection {
+        PruneSelection { only: self.prune_only.clone(), except: self.prune_except.clone() }
+    }
+
+    /// Returns the pruning options that a plan was saved with, except for the selection.
     pub(crate) fn from_saved(command: &plan::saved::PlanOptions) -> PruneOptions {
         PruneOptions {
             prune: command.prune,
             prune_max: command.prune_max,
             prune_packages: command.prune_packages,
+            ..PruneOptions::default()
         }
     }
 

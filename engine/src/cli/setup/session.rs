@@ -21,6 +21,7 @@ use report::listeners::JobEventEmitter;
 use run::apply::{CommandLine, DestroyScope, PruneSettings, ReviewedPlan, TargetFilter, UndoScope};
 use run::declarations::SnapshotRecorder;
 use run::unstable::RunOptions;
+use run::unstable::{PruneDecision, PruneSelection};
 use run::vars::{Options, parse_extra_vars};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -187,6 +188,19 @@ impl Session {
         }
         self.run_options.prune = prune;
         Ok(())
+    }
+
+    pub(crate) fn set_prune_selection(&mut self, selection: PruneSelection) {
+        self.run_options.prune_selection = selection;
+    }
+
+    pub(crate) fn prune_selection(&self) -> &PruneSelection {
+        &self.run_options.prune_selection
+    }
+
+    /// Makes applies remove what a plan has approved.
+    pub(crate) fn set_prune_decision(&mut self, decision: PruneDecision) {
+        self.run_options.prune_decision = Some(Arc::new(decision));
     }
 
     /// Makes plans list the same entries as those of earlier releases.

@@ -108,6 +108,8 @@ pub(super) fn resolve_run_options(
         project: None,
         targets: Vec::new(),
         prune: None,
+        prune_selection: Default::default(),
+        prune_decision: None,
         prunes_after_plays: false,
         lists_as_released: false,
         unhealthy_hosts: Default::default(),

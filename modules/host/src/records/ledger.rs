@@ -10,12 +10,16 @@
 //! resources, such as services and databases, so their task is planned again (`replay`), and the
 //! differences that already existed when the run ended are ignored.
 
+mod access;
 pub(crate) mod adoption;
 mod compare;
 mod conflicts;
 pub(crate) mod drift;
+mod drift_check;
+mod encoding;
 pub(crate) mod environment_values;
 mod final_state;
+pub(crate) mod gaps;
 pub(crate) mod generations;
 pub(crate) mod handler_owners;
 mod ids;
@@ -23,9 +27,10 @@ pub mod journal;
 pub(crate) mod loop_item;
 mod membership;
 mod merge;
-mod model;
+pub(crate) mod model;
 mod mount_removal;
 mod named_paths;
+mod orphan;
 mod owners;
 mod ownership;
 mod parts;
@@ -38,8 +43,12 @@ pub mod released;
 mod removal;
 pub(super) mod removal_check;
 mod replay;
+pub(crate) mod report;
+mod required_resources;
 mod role;
 pub(crate) mod run_log;
+pub(crate) mod run_numbers;
+pub(crate) mod scope;
 mod secret_names;
 pub(crate) mod skipped;
 pub(crate) mod source;
@@ -53,14 +62,16 @@ mod version1;
 
 pub use drift::{DriftReport, TaskDrift, UncheckedTask};
 pub use model::{Commit, TaskSummary};
+pub use orphan::{Orphan, Retention};
 pub use parts::FilePart;
 pub use protocol::model::resource::FilePartKind;
-pub use prune::{Orphan, Retention};
-pub use queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary};
+pub use queries::{DeclaredAccounts, Inspection, KeptResource, Query};
 pub use replay::{ModuleRegistry, RunModule};
+pub use report::RunReport;
 pub use run_log::RunLog;
 pub use secret_names::TaskSecrets;
 pub use skipped::{SkippedTask, SkippedTasks};
+pub use summary::Summary;
 pub use tracker::{Declaration, TrackedTask};
 
 pub use crate::compat::requests::{is_query, needs_full_agent};

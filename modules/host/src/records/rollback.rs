@@ -6,6 +6,7 @@
 //! backups, the script `put-back`, and a token file while the timer is armed. Whoever removes the
 //! token first wins: the shell, or the process that disarms the timer.
 
+mod abandoned;
 pub mod access;
 mod evidence;
 mod firewalls;

@@ -3,7 +3,7 @@
 use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry, FileKind};
-use host::services::systemd::{DesiredUnit, RunState, Scope, full_unit_name};
+use host::services::systemd::{ConvergedUnit, DesiredUnit, RunState, Scope, full_unit_name};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::Path;
@@ -111,10 +111,33 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     };
     let offline = host.units(scope).is_offline()?;
     let unit = resolve_unit_name(name, args, host)?;
-    let unit_before = host.units(scope).converge(&unit, &desired)?.found;
+    let converged = host.units(scope).converge(&unit, &desired)?;
+    check_health(&unit, &converged, desired.run, scope, host)?;
+    let unit_before = converged.found;
     // As in Ansible, `status` is the unit's state before the task.
     let outcome = service_outcome(name, args.state, args.enabled, unit_before.to_value());
     Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
+}
+
+/// Warns about a unit that is not in order although the task succeeds, as it does in Ansible.
+fn check_health(
+    name: &str,
+    ConvergedUnit { found, unit }: &ConvergedUnit,
+    run: Option<RunState>,
+    scope: Scope,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let was_left_running = run == Some(RunState::Started) && found.is_running();
+    if was_left_running && !host.is_live() {
+        host.units(scope).report_crash_loop(name, found)?;
+    }
+    let has_started = !was_left_running && run.is_some_and(|run| run != RunState::Stopped);
+    if has_started && host.is_live() && unit.property("NeedDaemonReload") == "yes" {
+        host.warn(format!(
+            "{name} still runs its previous unit file: add `daemon_reload: true` to this task, and restart it"
+        ));
+    }
+    Ok(())
 }
 
 const OFFLINE_WARNING: &str = "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";

@@ -184,14 +184,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let is_current = !unit.is_running() || restarts_if_changed(args);
     if matches!(run, RunState::Started | RunState::Reloaded)
-        && host.units(scope).is_crash_looping(&name, &unit)?
+        && host.units(scope).report_crash_loop(&name, &unit)?
     {
-        host.warn(format!("{name} is crash-looping: see `journalctl -u {name}` on the host"));
-        // A drift check ignores mere events, such as a restart.
-        if host.is_drift_check() {
-            let change = Change::new(Action::Update, Kind::Unit.name(), &*name);
-            host.record_change(change.field("state", "crash-looping", "started"));
-        }
         run = RunState::Restarted;
     }
     let restarts_afresh = run == RunState::Restarted && unit.is_auto_restarted()

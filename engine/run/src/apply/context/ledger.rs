@@ -5,6 +5,7 @@ use crate::vars::HostScope;
 use host::unstable::{EnvironmentValues, LoopItem, TaskSource};
 use language::diagnostic::Result;
 use language::locks::lock;
+use plan::event::{Changed, Status, TaskResult};
 use protocol::value::{Map, Value};
 use transport::Connection;
 
@@ -18,6 +19,24 @@ impl TaskContext<'_> {
                 &self.task_info.name,
                 &self.task_info.place,
             );
+        }
+    }
+
+    /// Makes a task that is known only after apply count as skipped, so that a plan can still list
+    /// the removals that do not depend on it.
+    pub(crate) fn record_if_unknown(&self, result: &TaskResult) {
+        let options = &self.run.options;
+        let module = playbook::short_name(&self.task.action.module);
+        // These decide which plays the hosts take part in.
+        let selects_plays = matches!(module, "add_host" | "group_by");
+        if result.status == Status::Unknown
+            && result.changed != Changed::No
+            && options.prune.is_some()
+            && !options.lists_as_released
+            && !selects_plays
+        {
+            self.record_unevaluated();
+            self.run.pruning.with_host(self.host, |state| state.unknown_tasks += 1);
         }
     }
 

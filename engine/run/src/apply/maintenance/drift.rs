@@ -10,12 +10,11 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
 use host::ledger::{DriftReport, Query, TaskDrift};
-use host::unstable::{DriftScope, Generation};
+use host::unstable::{DriftScope, Generation, UndeclaredAccess, matches_label};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
 use protocol::change::{Action, Change, ResourcePattern};
 use protocol::messages::PendingHandler;
-use protocol::wildcard::matches;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
@@ -160,7 +159,9 @@ impl Run {
     /// Asks the agent of each user to compare the host with that user's ledger.
     async fn read_host_drift(&self, host: &str, project: Option<&str>) -> Result<HostDrift> {
         let record = self.read_record(host).await?;
+        let originals = self.cloned_deployments(&record).await;
         let query = Query::DriftIn(DriftScope {
+            originals: originals.into_iter().map(|owner| owner.host).collect(),
             host: record.recorded_name.clone(),
             project: project.map(str::to_owned),
             inventory: self.inventory_id().clone(),
@@ -199,6 +200,7 @@ impl Run {
         ignored: &[ResourcePattern],
     ) -> Vec<WorkLeft> {
         let mut work = Vec::new();
+        let is_ignored = |label: &str| ignored.iter().any(|rule| matches_label(rule, label));
         for HostDrift { record, reports, .. } in drifts {
             work.extend(work_left::unfinished_runs(record, project, self.inventory_id()));
             let due = reports.iter().flat_map(|report| &report.due_removals).map(|resource| {
@@ -212,15 +214,47 @@ impl Run {
                 )
             });
             for ((kind, name), work_kind, state) in due.chain(undecided) {
-                // A kind such as `SSH key` has several words.
                 let label = format!("{kind} {name}");
-                if !ignored
-                    .iter()
-                    .any(|rule| matches(&format!("{} {}", rule.kind, rule.name), &label))
-                {
+                if !is_ignored(&label) {
                     let message = format!("{label} {state}");
-                    work.push(WorkLeft { host: record.host.clone(), kind: work_kind, message });
+                    work.push(WorkLeft::new(&record.host, work_kind, message));
                 }
+            }
+            let declared: HashSet<_> =
+                reports.iter().flat_map(|report| &report.declared_access).collect();
+            for access in reports.iter().flat_map(|report| &report.undeclared_access) {
+                let UndeclaredAccess { id, label, project, is_created } = access;
+                if is_ignored(label) || declared.contains(id) || declared.contains(&*id.whole()) {
+                    continue;
+                }
+                let settle = self.settle_command(Some(project), std::slice::from_ref(label));
+                let removal = if *is_created {
+                    "to remove it, apply the playbook with `--prune`".to_owned()
+                } else {
+                    format!("to let the next prune remove it: `{settle} --drop`")
+                };
+                let message = format!("{label} is no longer declared, but still grants access");
+                work.push(WorkLeft {
+                    hints: vec![removal, format!("to keep it: `{settle} --keep`")],
+                    ..WorkLeft::new(&record.host, WorkKind::Access, message)
+                });
+            }
+            for gap in record.summaries().flat_map(|part| &part.gaps) {
+                let cause = if gap.run.is_some() {
+                    "a run could not be recorded"
+                } else {
+                    "the ledger was damaged"
+                };
+                let message =
+                    format!("{cause}, so it is not known what it declared ({})", gap.path);
+                let owner = record.deployments(project).next().map(|used| &*used.owner.project);
+                let settle = self.settle_command(owner, &["record *".to_owned()]);
+                work.extend((!is_ignored(&gap.label())).then(|| WorkLeft {
+                    hints: vec![format!(
+                        "check the accounts, keys and sudo rules, then: `{settle} --keep`"
+                    )],
+                    ..WorkLeft::new(&record.host, WorkKind::RecordGap, message)
+                }));
             }
         }
         let records: Vec<&MachineRecord> = drifts.iter().map(|drift| &drift.record).collect();
@@ -374,18 +408,7 @@ fn is_superseded(
     };
     let runs = || generations.iter().filter(|run| run.project == project);
     let Some(own) = runs().rfind(|run| has_run(part, run)) else { return false };
-    let is_later = |run: &Generation| {
-        let follows = |other: &RecordPart| {
-            other
-                .summary
-                .part
-                .generations
-                .iter()
-                .skip_while(|past| past.id != own.id)
-                .any(|past| past.id == run.id)
-        };
-        !has_run(part, run) && (run.began > own.began || record.parts.iter().any(follows))
-    };
+    let is_later = |run: &Generation| !has_run(part, run) && run.number > own.number;
     runs()
         .rfind(|run| run.inventory == own.inventory && work_left::is_whole_success(run))
         .is_some_and(|run| {

@@ -15,7 +15,28 @@ use std::collections::BTreeMap;
 /// The kind and name of resources, by an opaque key.
 pub type Adoptable = BTreeMap<String, String>;
 
+/// A longer command would be harder to read than its own list of resources.
+const MAX_NAMED_RESOURCES: usize = 5;
+
 impl Run {
+    /// Returns the `engine project settle` command that selects these resources, without its verdict.
+    pub(super) fn settle_command(&self, project: Option<&str>, labels: &[String]) -> String {
+        let mut command = "engine project settle".to_owned();
+        let mut add = |option: &str, value: &str| {
+            command += &format!(" {option} {}", transport::quote(value));
+        };
+        for source in &language::locks::read(&self.fleet.inventory).sources {
+            add("-i", &source.to_string_lossy());
+        }
+        project.iter().for_each(|project| add("--project", project));
+        if labels.len() > MAX_NAMED_RESOURCES {
+            add("--resource", "* *");
+        } else {
+            labels.iter().for_each(|label| add("--resource", label));
+        }
+        command
+    }
+
     /// Renames a project in the hosts' ledgers, or removes it if `new_name` is `None`. Returns the
     /// number of its tasks on each host, summed over all users.
     pub fn rename_project<'a>(

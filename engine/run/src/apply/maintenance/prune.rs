@@ -2,9 +2,11 @@
 //! runs the handlers that their tasks notified. The host's ledger decides what may be removed, and
 //! in which order.
 
+mod decision;
 mod destroy;
 mod handlers;
 mod in_play;
+mod limits;
 mod search;
 
 use super::recorded_task_info;
@@ -37,10 +39,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// Without `--prune-max`, at most `MAX_REMOVALS` resources are removed from a host. Above
-/// `ALWAYS_ALLOWED_REMOVALS`, the limit is also one third of its managed resources.
-const MAX_REMOVALS: usize = 10;
-const ALWAYS_ALLOWED_REMOVALS: usize = 3;
 /// The number of resources that a warning lists, unless `-v` is given.
 const MAX_LISTED_RESOURCES: usize = 10;
 
@@ -53,6 +51,8 @@ struct HostPruner<'a> {
     warnings: &'a GroupedWarnings,
     /// The resources that are kept, grouped by reason.
     kept: IndexMap<String, Vec<String>>,
+    /// The judgement of the orphans that no plan has approved.
+    verdict: Option<decision::Verdict>,
 }
 
 /// The removals of one task, which may take several requests and are reported together.
@@ -64,20 +64,20 @@ struct TaskRemovals {
 }
 
 fn grants_access(orphan: &Orphan) -> bool {
-    orphan.is_login()
+    orphan.is_access()
         || Kind::of(orphan.kind()) == Kind::Port
         || is_access_file(&orphan.change_name)
 }
 
 impl Run {
-    /// Returns true if a prune has kept resources that may no longer be declared.
+    /// Returns true if a prune has kept resources that wait for the user's decision.
     #[doc(hidden)]
     pub fn has_undecided_resources(&self) -> bool {
         self.pruning.has_undecided.load(Ordering::Relaxed)
     }
 
     /// Removes, or plans to remove, what this project no longer declares on the hosts of its
-    /// plays. Does nothing on a host where the run was incomplete.
+    /// plays. On a host where the run was incomplete, it only revokes access.
     pub fn prune(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(options) = &self.options.prune else { return };
@@ -110,45 +110,70 @@ impl Run {
                     .iter()
                     .for_each(|orphan| notifications.notify(self, host, orphan, &warnings));
             }
-            let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
-                let mut pruner = HostPruner {
-                    run: self,
-                    options,
-                    host,
-                    notifications: &notifications,
-                    warnings: &warnings,
-                    kept: IndexMap::new(),
-                };
-                pruner.remove_all(ledgers).await;
+            let mut pruners: Vec<_> = orphans_by_host
+                .into_iter()
+                .map(|(host, ledgers)| {
+                    (HostPruner::new(self, options, host, &notifications, &warnings), ledgers)
+                })
+                .collect();
+            decision::judge_unforeseen(&mut pruners);
+            let removals = pruners.iter_mut().map(|(pruner, ledgers)| pruner.remove_all(ledgers));
+            futures::future::join_all(removals).await;
+            if !self.mode.is_apply() {
+                decision::judge_plan(self, &pruners);
+            }
+            for (pruner, _) in pruners {
                 pruner.report_planned_removals();
                 pruner.warn_about_kept_resources();
-            };
-            futures::future::join_all(orphans_by_host.iter().map(prune)).await;
+            }
             warnings.emit(self);
             notifications.run_handlers(self).await;
         })
     }
 }
 
-impl HostPruner<'_> {
-    /// Removes the host's orphans (resources that are no longer declared), if its rules and the
-    /// removal limit allow that.
+impl<'a> HostPruner<'a> {
+    fn new(
+        run: &'a Run,
+        options: &'a PruneSettings,
+        host: &'a str,
+        notifications: &'a Notifications,
+        warnings: &'a GroupedWarnings,
+    ) -> HostPruner<'a> {
+        let kept = IndexMap::new();
+        HostPruner { run, options, host, notifications, warnings, kept, verdict: None }
+    }
+
+    /// Returns true if the options and the host's rules let an orphan go.
+    fn may_remove(&self, orphan: &Orphan, protection: &Protection) -> bool {
+        protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
+            && (self.options.packages || !orphan.is_package())
+    }
+
+    /// Returns the orphans that go unless the host finds a reason to keep them.
+    fn removable(&self, ledgers: &[LedgerOrphans]) -> Vec<Orphan> {
+        // `remove_all` reports invalid rules.
+        let Ok(protection) = self.run.protection(self.host, None) else { return Vec::new() };
+        let orphans = ledgers.iter().flat_map(|ledger| &ledger.orphans);
+        let removable = orphans
+            .filter(|orphan| orphan.retention.is_none() && self.may_remove(orphan, &protection));
+        removable.cloned().collect()
+    }
+
+    /// Removes the host's orphans (resources that are no longer declared), if its rules allow that and
+    /// they are approved.
     async fn remove_all(&mut self, ledgers: &[LedgerOrphans]) {
         let protection = match self.check_rules() {
             Ok(protection) => protection,
             Err(error) => return self.fail(error.summary.clone(), error.hints.first().cloned()),
         };
-        let due = ledgers.iter().flat_map(|ledger| &ledger.orphans).filter(|orphan| {
-            orphan.is_created
-                && orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent)
-                && protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
-                && (self.options.packages || !orphan.is_package())
+        let orphans = ledgers.iter().flat_map(|ledger| &ledger.orphans);
+        let unprotected = orphans.filter(|orphan| self.may_remove(orphan, &protection));
+        self.warn_about_undecided(unprotected.clone().filter(|orphan| orphan.is_undecided));
+        let due = unprotected.filter(|orphan| {
+            orphan.is_created && orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent)
         });
-        self.warn_about_undecided(due.clone().filter(|orphan| orphan.is_undecided));
         self.run.pruning.with_host(self.host, |state| state.due.extend(due.cloned()));
-        if !self.check_removal_limit(ledgers, &protection) {
-            return;
-        }
         let mut only_revokes = false;
         for ledger in ledgers {
             if !self.remove_from(ledger, &protection, &mut only_revokes).await {
@@ -166,25 +191,7 @@ impl HostPruner<'_> {
         self.run.protection(self.host, None)
     }
 
-    /// Fails the host and returns false if nobody has seen a plan, and the checkout lacks the last
-    /// applied commit. Whatever that commit added would look as if it were no longer declared.
-    fn check_checkout(&self, ledgers: &[LedgerOrphans]) -> bool {
-        let is_unplanned =
-            self.run.mode.is_apply() && !self.run.is_destroy() && !self.run.has_reviewed_plan();
-        let last = ledgers.first().and_then(|ledger| ledger.last_commit.as_ref());
-        let Some(commit) = last.filter(|commit| is_unplanned && self.run.commit.lacks(commit))
-        else {
-            return true;
-        };
-        let hint = "update the checkout; to go back on purpose, apply a saved or confirmed plan";
-        self.fail(
-            format!("refused to prune: this checkout lacks the last applied commit, {commit}"),
-            Some(hint.into()),
-        );
-        false
-    }
-
-    /// Fails the host before anything is removed.
+    /// Fails the host, with the reason why something is not removed.
     fn fail(&self, summary: String, hint: Option<String>) {
         self.run.progress.remove_from_play(self.host, HostExit::Failed);
         let name =
@@ -193,47 +200,6 @@ impl HostPruner<'_> {
             name,
             TaskResult { hint, ..TaskResult::without_changes(Status::Failed, Some(summary)) },
         );
-    }
-
-    /// Fails the host and returns false if there are so many removals that the wrong inventory or
-    /// playbook may be in use. `--prune-max` (`most`) overrides the default limit.
-    fn check_removal_limit(&self, ledgers: &[LedgerOrphans], protection: &Protection) -> bool {
-        let counts_toward_limit = |orphan: &&Orphan| {
-            orphan.retention.is_none()
-                && !orphan.is_companion
-                && protection.pattern_for(orphan.kind(), &orphan.change_name).is_none()
-                && (self.options.packages || !orphan.is_package())
-        };
-        let removals: Vec<&str> = ledgers
-            .iter()
-            .flat_map(|ledger| &ledger.orphans)
-            .filter(counts_toward_limit)
-            .map(|orphan| &*orphan.label)
-            .collect();
-        if !removals.is_empty() && !self.check_checkout(ledgers) {
-            return false;
-        }
-        let earlier_count = self.run.pruning.with_host(self.host, |state| state.removal_count);
-        let (count, managed) = (
-            earlier_count + removals.len(),
-            ledgers.iter().map(|ledger| ledger.managed_count).sum::<usize>(),
-        );
-        let is_small =
-            count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED_REMOVALS || count * 3 <= managed);
-        if self.options.reviewed.is_some()
-            || self.options.most.map_or(is_small, |max_removals| count <= max_removals)
-        {
-            return true;
-        }
-        let summary = format!(
-            "{count} of {managed} resources are no longer declared:\n{}",
-            removals.join("\n")
-        );
-        let hint = format!(
-            "check the inventory and the playbook; to remove them, add `--prune-max {count}`"
-        );
-        self.fail(summary, Some(hint));
-        false
     }
 
     /// Returns the orphans (resources that are no longer declared) to ask the agent to remove, and
@@ -278,7 +244,12 @@ impl HostPruner<'_> {
                 None if reviewed.as_ref().is_some_and(|names| {
                     !names.contains(&ledger.redactor.redact_text(&orphan.change_name))
                 }) => {}
-                _ => orphans_to_remove.push(orphan.clone()),
+                _ if self.run.is_approved(self.host, orphan)
+                    || self.verdict.as_ref().is_some_and(|verdict| verdict.allows(orphan)) =>
+                {
+                    orphans_to_remove.push(orphan.clone());
+                }
+                _ => {}
             }
         }
         orphans_to_remove
@@ -324,7 +295,7 @@ impl HostPruner<'_> {
                 continue;
             }
             let Some(task) =
-                tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.is_stopped())
+                tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.is_aborted())
             else {
                 break;
             };
@@ -428,16 +399,16 @@ impl HostPruner<'_> {
                 state.removed.insert(orphans[unreported.index].id().clone())
             });
         }
-        if !response.changes.is_empty() {
-            let retained: HashSet<usize> = retained.iter().map(|retained| retained.index).collect();
-            let removed = orphans.iter().enumerate().filter(|(index, _)| !retained.contains(index));
-            removed.for_each(|(_, orphan)| {
-                self.run.pruning.with_host(self.host, |state| {
-                    state.removed.insert(orphan.id().clone());
-                    state.removal_count += usize::from(!orphan.is_companion);
-                });
-                self.notifications.notify(self.run, self.host, orphan, self.warnings);
+        let retained: HashSet<usize> = retained.iter().map(|retained| retained.index).collect();
+        for (index, orphan) in orphans.iter().enumerate() {
+            let is_removed = !response.changes.is_empty() && !retained.contains(&index);
+            self.run.pruning.with_host(self.host, |state| {
+                state.removed.extend(is_removed.then(|| orphan.id().clone()));
+                state.requested.push((orphan.clone(), is_removed));
             });
+            if is_removed {
+                self.notifications.notify(self.run, self.host, orphan, self.warnings);
+            }
         }
         self.run.check_undo_data(self.host, &orphans[0].task.name, undo_failure);
         for redactor in
@@ -457,9 +428,10 @@ impl HostPruner<'_> {
         }
     }
 
-    /// Records why an undeclared resource is not removed. An empty reason is not reported.
+    /// Records why an undeclared resource is not removed. An empty reason is not reported, and a
+    /// directory is reported only by the first prune.
     fn record_kept(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
-        if !reason.is_empty() {
+        if !reason.is_empty() && (self.run.is_destroy() || !orphan.is_kept_directory()) {
             self.kept.entry(redactor.redact_text(reason)).or_default().push(orphan.label.clone());
         }
     }
@@ -513,15 +485,28 @@ impl HostPruner<'_> {
     }
 
     fn warn_about_undecided<'o>(&self, orphans: impl Iterator<Item = &'o Orphan>) {
-        let labels: Vec<String> = orphans.map(|orphan| orphan.label.clone()).collect();
-        if labels.is_empty() {
-            return;
+        let (created, existing): (Vec<_>, Vec<_>) = orphans.partition(|orphan| orphan.is_created);
+        // The apply knows the tasks that a plan does not.
+        let is_known = self.run.pruning.with_host(self.host, |state| state.unknown_tasks == 0);
+        let created = if is_known { created } else { Vec::new() };
+        for orphans in [created, existing].iter().filter(|orphans| !orphans.is_empty()) {
+            self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
+            let labels: Vec<String> = orphans.iter().map(|orphan| orphan.label.clone()).collect();
+            let (listed, _) = self.format_labels(&labels);
+            let text = if orphans[0].is_created {
+                format!(
+                    "the prune is incomplete: a skipped or moved task may still declare {listed}"
+                )
+            } else {
+                format!("access is not revoked, because this project did not create it: {listed}")
+            };
+            let settle = self.run.settle_command(self.run.options.project.as_deref(), &labels);
+            let hints = vec![
+                format!("to let the next prune remove it: `{settle} --drop`"),
+                format!("to keep it: `{settle} --keep`"),
+            ];
+            self.warnings.add_with_hints(self.host, text, hints);
         }
-        self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
-        let (labels, _) = self.format_labels(&labels);
-        self.warnings.add_with_hints(self.host,
-format!("the prune is incomplete: a skipped or moved task may still declare {labels}"),
-vec!["decide with `engine project settle --resource 'KIND NAME'` and `--keep` or `--drop`".into()]);
     }
 
     fn warn_about_kept_resources(&self) {

@@ -9,7 +9,7 @@ use host::unstable::{DeploymentSummary, Generation, PartSummary};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::read;
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 use transport::{Become, Connection, ConnectionKind};
 
@@ -89,17 +89,7 @@ impl MachineRecord {
         let all = self.summaries().flat_map(|summary| &summary.generations);
         let mut generations: Vec<&Generation> =
             all.filter(|run| run.host == self.recorded_name).collect();
-        // Runs in the same second have the order of the part that has the most of them.
-        let mut ranks: HashMap<&String, usize> = HashMap::new();
-        for runs in
-            self.summaries().flat_map(|part| part.generations.chunk_by(|a, b| a.began == b.began))
-        {
-            for (position, run) in runs.iter().enumerate() {
-                let rank = ranks.entry(&run.id).or_default();
-                *rank = position.max(*rank);
-            }
-        }
-        generations.sort_by_key(|run| (&run.began, ranks[&run.id]));
+        generations.sort_by_key(|run| run.number);
         let mut seen = HashSet::new();
         generations.retain(|run| seen.insert(&run.id));
         generations

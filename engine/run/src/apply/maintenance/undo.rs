@@ -236,6 +236,9 @@ impl<'a> HostUndo<'a> {
 
     /// Returns false if no step may run.
     async fn assess(&mut self) -> bool {
+        if self.undo.is_unattended {
+            self.context.keep_revocations();
+        }
         let Some(holds) = self.find_holds().await else { return false };
         if self.undo.is_unattended
             && (holds.is_partial()

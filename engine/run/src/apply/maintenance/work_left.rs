@@ -18,6 +18,15 @@ pub struct WorkLeft {
     pub kind: WorkKind,
     /// A description.
     pub message: String,
+    /// The command for each choice.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hints: Vec<String>,
+}
+
+impl WorkLeft {
+    pub(super) fn new(host: &str, kind: WorkKind, message: String) -> WorkLeft {
+        WorkLeft { host: host.to_owned(), kind, message, hints: Vec::new() }
+    }
 }
 
 /// Why work is left.
@@ -30,6 +39,10 @@ pub enum WorkKind {
     Removal,
     /// A prune could not tell whether a resource is still declared.
     Undecided,
+    /// An account, membership, key or sudo rule has outlived its task.
+    Access,
+    /// The ledger was damaged, or a run could not be recorded.
+    RecordGap,
     /// Other hosts have a newer commit.
     OlderCommit,
 }
@@ -102,8 +115,7 @@ pub(super) fn unfinished_runs(
             ));
         }
     }
-    let describe =
-        |message| WorkLeft { host: record.host.clone(), kind: WorkKind::UnfinishedRun, message };
+    let describe = |message| WorkLeft::new(&record.host, WorkKind::UnfinishedRun, message);
     messages.into_iter().map(describe).collect()
 }
 
@@ -113,7 +125,7 @@ pub(super) fn older_commits(
     project: Option<&str>,
     inventory: &InventoryId,
 ) -> Vec<WorkLeft> {
-    let mut projects: IndexMap<&str, Vec<(&str, &Commit, &String)>> = IndexMap::new();
+    let mut projects: IndexMap<&str, Vec<(u64, &Commit, &String)>> = IndexMap::new();
     for record in records {
         let all = runs_by_project(record, inventory);
         for (name, runs) in
@@ -124,17 +136,17 @@ pub(super) fn older_commits(
             let last = importing
                 .chain(runs)
                 .filter(|run| is_whole_success(run))
-                .max_by_key(|run| &run.began);
+                .max_by_key(|run| run.number);
             if let Some(run) = last.filter(|run| !run.is_destroy)
                 && let Some(commit) = &run.commit
             {
-                projects.entry(name).or_default().push((&run.began, commit, &record.host));
+                projects.entry(name).or_default().push((run.number, commit, &record.host));
             }
         }
     }
     let mut work = Vec::new();
     for (name, mut hosts) in projects {
-        hosts.sort_by_key(|(began, ..)| *began);
+        hosts.sort_by_key(|(number, ..)| *number);
         // The commit that was applied last is the newest, unless git knows better.
         let mut ancestry: HashMap<(&str, &str), bool> = HashMap::new();
         let mut newest = hosts[0].1;
@@ -147,12 +159,10 @@ pub(super) fn older_commits(
             }
         }
         work.extend(hosts.iter().filter(|(_, commit, _)| commit.id != newest.id).map(
-            |(_, commit, host)| WorkLeft {
-                host: (*host).clone(),
-                kind: WorkKind::OlderCommit,
-                message: format!(
-                    "{name} is at the older commit {commit}; other hosts have {newest}"
-                ),
+            |(_, commit, host)| {
+                let message =
+                    format!("{name} is at the older commit {commit}; other hosts have {newest}");
+                WorkLeft::new(host, WorkKind::OlderCommit, message)
             },
         ));
     }

@@ -353,6 +353,9 @@ pub(crate) async fn send_with_journal_step(
         ctx.run.records.ledger_usage.record_received_task(machine, has_changed);
     }
     rules::record_protection_refusal(ctx, &response);
+    if live {
+        ctx.run.check_checkout_early(ctx.host).await;
+    }
     ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
     let has_sent_write = may_change_server && !matches!(response.status, Status::Skipped);
     if live

@@ -3,6 +3,7 @@
 use super::batch::prompts::Prompts;
 use super::confirmation::StepConfirmation;
 use super::destroy::DestroyScope;
+use super::pruning::{PruneDecision, PruneSelection};
 use super::records::undo::UndoScope;
 use super::selection::TargetFilter;
 use crate::declarations::SnapshotRecorder;
@@ -75,6 +76,10 @@ pub struct RunOptions {
     pub targets: Vec<TargetFilter>,
     /// `--prune`: whether and how undeclared resources are removed.
     pub prune: Option<PruneSettings>,
+    /// Which of them.
+    pub prune_selection: PruneSelection,
+    /// What the plan before this apply has decided about them.
+    pub prune_decision: Option<Arc<PruneDecision>>,
     /// True for the saved plan of an earlier release, whose removals and their handlers come last.
     pub prunes_after_plays: bool,
     /// True to check the saved plan of an earlier release. It omits the commands that were seen to

@@ -5,9 +5,12 @@ use super::batch::Batch;
 use crate::graph::Step;
 use futures::future::BoxFuture;
 use host::ledger::Orphan;
+use host::unstable::matches_label;
 use indexmap::IndexMap;
+use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use plan::event::{TaskInfo, TaskResult};
+use protocol::change::ResourcePattern;
 use protocol::hash_map::HashMap;
 use protocol::model::resource::ResourceId;
 use std::collections::{BTreeSet, HashSet};
@@ -18,14 +21,52 @@ use std::sync::{Arc, Mutex, OnceLock};
 pub(crate) type PruneInPlay =
     for<'a> fn(&'a Run, &'a Arc<Batch>, Option<&'a Step>, &'a str) -> BoxFuture<'a, ()>;
 
+/// `--prune-only` and `--prune-except`.
+#[derive(Debug, Clone, Default)]
+pub struct PruneSelection {
+    /// If not empty, only these resources are removed.
+    pub only: Vec<ResourcePattern>,
+    /// These resources stay.
+    pub except: Vec<ResourcePattern>,
+}
+
+/// What a plan has decided about the removals of the apply that follows it.
+#[derive(Debug, Clone, Default)]
+pub struct PruneDecision {
+    /// The orphans that the apply may remove, by host.
+    pub(crate) approved: HashMap<String, HashSet<ResourceId>>,
+    /// Why some removals are refused.
+    pub refusals: Vec<Diagnostic>,
+    /// The refusal of a plan that nobody reviews, if the checkout lacks the last applied commit.
+    pub outdated_checkout: Option<Diagnostic>,
+    /// True if the approved removals revoke access.
+    pub revokes_access: bool,
+}
+
+impl PruneSelection {
+    /// Returns true if an orphan is selected. What was created along with another resource, such as a
+    /// user's home, is matched by the caller through that resource.
+    pub(crate) fn includes(&self, orphan: &Orphan) -> bool {
+        !self.excludes(orphan)
+            && (self.only.is_empty()
+                || self.only.iter().any(|pattern| matches_label(pattern, &orphan.label)))
+    }
+
+    pub(crate) fn excludes(&self, orphan: &Orphan) -> bool {
+        self.except.iter().any(|pattern| matches_label(pattern, &orphan.label))
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Pruning {
     /// Set if the run prunes. Pruning runs handlers, so the play loop cannot depend on it directly.
     pub(crate) in_play: OnceLock<PruneInPlay>,
     /// The batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
-    /// True if a resource stays only because the run cannot tell whether it is still declared.
+    /// True if a resource stays until the user decides about it.
     pub(crate) has_undecided: AtomicBool,
+    /// What this plan has decided.
+    pub(crate) decision: Mutex<PruneDecision>,
     hosts: Mutex<HashMap<String, HostPruning>>,
 }
 
@@ -33,8 +74,13 @@ pub(crate) struct Pruning {
 pub(crate) struct HostPruning {
     /// The resources that the run has removed.
     pub(crate) removed: HashSet<ResourceId>,
-    /// How many of them count toward the limit on removals.
-    pub(crate) removal_count: usize,
+    /// The orphans that the host was asked to remove, each with true if it did.
+    pub(crate) requested: Vec<(Orphan, bool)>,
+    /// The access whose play the host has finished without declaring it. The value is false if a
+    /// later include may still declare it.
+    pub(crate) revocable: HashMap<ResourceId, bool>,
+    /// In a plan, the number of tasks that count as skipped because they are known only after apply.
+    pub(crate) unknown_tasks: usize,
     /// The orphans that are meant to be gone when the run ends.
     pub(crate) due: Vec<Orphan>,
     /// The removed orphans with handlers that their play did not define.

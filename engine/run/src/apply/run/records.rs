@@ -18,12 +18,15 @@ pub(crate) mod undo;
 mod waits;
 
 use former_names::FormerNames;
+use host::unstable::PartSummary;
 use journal::Journal;
 use ledger::RunStart;
 use partial_plays::PartialPlays;
 use queries::LedgerUsage;
 use source::RunSource;
-use std::sync::OnceLock;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, OnceLock};
+use tokio::sync::OnceCell;
 use transport::bus::{RunHeartbeat, RunInputs};
 
 /// The controller's side of the records that hosts and the message bus keep about a run.
@@ -35,13 +38,15 @@ pub(crate) struct RunRecords {
     keys: keys::KeyCache,
     pub(crate) waits: waits::WaveWaits,
     /// The hosts on which a change has left no undo data.
-    unrecorded_hosts: std::sync::Mutex<std::collections::HashSet<String>>,
+    unrecorded_hosts: Mutex<std::collections::HashSet<String>>,
     /// Announces on the message bus that the run is still active.
     pub(crate) heartbeat: tokio::sync::Mutex<Option<RunHeartbeat>>,
     /// The inputs of the run that this one has taken over.
     original_inputs: OnceLock<RunInputs>,
     /// Former host and project names found in the hosts' ledgers.
     pub(crate) former_names: FormerNames,
+    /// Root's part of the record of each host that another may have been cloned from.
+    pub(crate) originals: Mutex<HashMap<String, Arc<OnceCell<Option<PartSummary>>>>>,
     /// Where tasks have declared resources.
     pub(crate) ledger_usage: LedgerUsage,
     /// The plays that may be meant for more hosts than they have selected.
@@ -62,6 +67,7 @@ impl RunRecords {
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
+            originals: Mutex::default(),
             ledger_usage: LedgerUsage::default(),
             partial_plays: PartialPlays::default(),
             source: RunSource::default(),

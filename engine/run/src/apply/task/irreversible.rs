@@ -4,14 +4,18 @@
 use crate::apply::context::TaskContext;
 use crate::apply::module::subject::module_may_have_effects;
 use crate::apply::outcome::TaskOutcome;
-use plan::event::{Changed, Status};
+use plan::event::{Changed, Status, TaskResult};
 use playbook::{controller_actions, short_name};
 use protocol::change::Action;
 use protocol::messages::PendingHandler;
 
 /// Records a finished task as irreversible if it reports a command, or a change that it does not
 /// describe.
-pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
+pub(super) fn record_if_irreversible(
+    ctx: &TaskContext<'_>,
+    outcome: &TaskOutcome,
+    result: &TaskResult,
+) {
     if ctx.task_info.handler && ctx.run.mode.is_apply() {
         record_handler(ctx, outcome);
     }
@@ -24,6 +28,8 @@ pub(super) fn record_if_irreversible(ctx: &TaskContext<'_>, outcome: &TaskOutcom
     let is_opaque = outcome.changes.is_empty() && module_may_have_effects(module)
         || controller_actions::traits(module).writes_controller_files;
     let reason = if outcome.changes.iter().any(|change| change.action == Action::Run) {
+        let task = format!("`{}`", ctx.task_info.name);
+        ctx.run.records.ledger_usage.record_command_lines(ctx.host, task, &result.changes);
         "commands and external modules cannot be undone"
     } else if has_changed && is_opaque {
         "the host did not record what these tasks changed"

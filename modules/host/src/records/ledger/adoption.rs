@@ -1,10 +1,11 @@
 //! Records what only the user can decide: that a project owns resources that it did not create
 //! (`engine project adopt`), or whether it still declares them (`engine project settle`).
 
-use super::model::{Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus, digest};
-use super::source::RunScope;
-use super::storage;
-use super::verdict::Verdict;
+use super::encoding::digest;
+use super::model::Verdict;
+use super::model::{Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus};
+use super::scope::RunScope;
+use super::{gaps, storage};
 use protocol::change::ResourcePattern;
 use protocol::ledger::TaskOwner;
 use protocol::model::resource::ResourceId;
@@ -27,6 +28,12 @@ pub struct Adoption {
     pub reviewed: Option<BTreeSet<String>>,
 }
 
+/// Returns true if a pattern matches a kind and name. A kind such as `SSH key` has several words, so
+/// the two are not matched separately.
+pub fn matches_label(pattern: &ResourcePattern, label: &str) -> bool {
+    matches(&format!("{} {}", pattern.kind, pattern.name), label)
+}
+
 /// Returns false for what prune keeps whoever owns it. Removing a line that replaced another would
 /// lose the setting altogether.
 fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
@@ -40,11 +47,25 @@ fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
 impl Adoption {
     /// Returns the kind and name of each resource that is or would be adopted, by an opaque key.
     pub(super) fn run(&self) -> Result<BTreeMap<String, String>, String> {
-        if self.reviewed.is_none() {
-            return Ok(self.adopt(&mut storage::read()?));
+        let mut selected = if self.reviewed.is_none() {
+            self.adopt(&mut storage::read()?)
+        } else {
+            // A user without a ledger has nothing to adopt.
+            storage::update(|ledger| self.adopt(ledger))?.unwrap_or_default()
+        };
+        for gap in gaps::find().iter().filter(|_| self.settlement == Some(Verdict::Skipped)) {
+            let (key, label) = (digest(&gap.path), gap.label());
+            if self.selects(&key, &label) {
+                self.reviewed.iter().try_for_each(|_| gap.accept())?;
+                selected.insert(key, label);
+            }
         }
-        // A user without a ledger has nothing to adopt.
-        Ok(storage::update(|ledger| self.adopt(ledger))?.unwrap_or_default())
+        Ok(selected)
+    }
+
+    fn selects(&self, key: &str, label: &str) -> bool {
+        self.patterns.iter().any(|pattern| matches_label(pattern, label))
+            && self.reviewed.as_ref().is_none_or(|keys| keys.contains(key))
     }
 
     fn adopt(&self, ledger: &mut Ledger) -> BTreeMap<String, String> {
@@ -54,6 +75,8 @@ impl Adoption {
         {
             let undecided: HashSet<ResourceId> =
                 deployment.undecided_ids().into_iter().cloned().collect();
+            let access: HashSet<ResourceId> =
+                deployment.undeclared_access().into_iter().cloned().collect();
             let is_own = |task: &TaskRecord| {
                 (deployment.project == self.owner.project || task.is_in_any(&self.scope.playbooks))
                     && !task.is_delegated()
@@ -68,21 +91,13 @@ impl Adoption {
             let mut selected = HashSet::new();
             for (id, entry) in &mut deployment.resources {
                 let key = digest(format!("{id:?}"));
-                // A kind such as `SSH key` has several words.
                 let label = format!("{} {}", entry.kind, entry.name);
                 let is_candidate = if self.settlement.is_some() {
-                    undecided.contains(id)
+                    undecided.contains(id) || access.contains(id)
                 } else {
                     is_adoptable(id, entry)
                 };
-                if named.contains(id)
-                    && is_candidate
-                    && self
-                        .patterns
-                        .iter()
-                        .any(|rule| matches(&format!("{} {}", rule.kind, rule.name), &label))
-                    && self.reviewed.as_ref().is_none_or(|keys| keys.contains(&key))
-                {
+                if named.contains(id) && is_candidate && self.selects(&key, &label) {
                     entry.origin = Origin::Created;
                     adopted.insert(key, label);
                     selected.insert(id.clone());
@@ -97,6 +112,9 @@ impl Adoption {
                 }
                 deployment.tasks.retain(|task| !task.is_undecided || !task.claims.is_empty());
                 deployment.tasks.extend(settled);
+                if verdict == Verdict::Skipped {
+                    deployment.forget(&(&selected & &access));
+                }
             }
         }
         adopted

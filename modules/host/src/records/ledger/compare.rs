@@ -1,14 +1,16 @@
 //! Compares paths, and managed parts of files such as lines and blocks, with their recorded state.
 //! In a plan, the planned changes count as made.
 
+use super::encoding::MASK;
+use super::encoding::digest;
+use super::encoding::size_and_mtime;
 use super::ids::locate_part;
 use super::membership;
 use super::model::{
-    Deployment, ManagedProperties, RecordedContent, ResourceRecord, TaskRecord, UserProfile, digest,
+    Deployment, MEMBERSHIP_KIND, ManagedProperties, RecordedContent, ResourceRecord, TaskRecord,
+    UserProfile,
 };
 use super::parts::PartIndex;
-use super::secret_names::MASK;
-use super::tracker::size_and_mtime;
 use crate::Host;
 use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::attributes::path_info::format_mode;
@@ -202,7 +204,7 @@ impl PartIndexCache {
             (None, Some(Kind::Crontab)) => {
                 read_container(host, id, &entry.name).map(|text| text.is_some())
             }
-            (None, Some(_)) if entry.kind == membership::KIND => {
+            (None, Some(_)) if entry.kind == MEMBERSHIP_KIND => {
                 membership::exists(host, &entry.name)
             }
             (None, Some(_)) => Ok(true),

@@ -1,6 +1,6 @@
 //! Finds resources that two projects declare differently, so that each apply reverses the other's.
 
-use super::drift::DriftChecker;
+use super::drift_check::DriftChecker;
 use super::model::{Deployment, Ledger, ManagedProperties, TaskRecord};
 use super::replay::ModuleRegistry;
 use crate::Host;

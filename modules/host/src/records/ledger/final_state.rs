@@ -1,6 +1,7 @@
 //! Records the state in which a run has left its resources, after all tasks and handlers.
 
 use super::compare::{self, PartIndexCache};
+use super::encoding::size_and_mtime;
 use super::merge::TaskPositions;
 use super::model::{
     Deployment, DriftCheck, ManagedProperties, Origin, Permissions, RecordedContent, RemovalPolicy,
@@ -8,7 +9,7 @@ use super::model::{
 };
 use super::policy;
 use super::replay::{self, ModuleRegistry};
-use super::tracker::{Declaration, size_and_mtime};
+use super::tracker::Declaration;
 use crate::Host;
 use crate::files::FileKind;
 use crate::files::metadata::context::SecurityContext;

@@ -2,13 +2,15 @@
 //! and its outcome.
 
 use super::final_state::{RunActivity, positions_by_task};
+use super::model::RunOutcome;
 use super::model::{Commit, Deployment, Ledger, RecordedRun, TaskStatus};
-use super::queries::RunReport;
 use super::replay::ModuleRegistry;
-use super::source::{InventoryId, RunScope};
+use super::report::RunReport;
+use super::scope::RunScope;
+use super::source::InventoryId;
 use super::tracker::Declaration;
 use super::undo::UndoRecording;
-use super::{ownership, undo};
+use super::{ownership, run_numbers, undo};
 use crate::Host;
 use crate::state_files::store;
 use protocol::ledger::{HostRun, TaskOwner};
@@ -19,20 +21,6 @@ use std::path::PathBuf;
 
 /// How many runs of each project the history keeps.
 const MAX_RUNS_PER_PROJECT: usize = 100;
-
-/// How a run has ended on a host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RunOutcome {
-    /// It did all that it was asked to do.
-    Succeeded,
-    /// A task failed or was refused.
-    Failed,
-    /// It was stopped or killed.
-    Interrupted,
-    /// The lockout guard or `revert_after` reverted some of its changes.
-    RolledBack,
-}
 
 impl RunOutcome {
     pub(super) fn of(report: &RunReport) -> RunOutcome {
@@ -62,6 +50,8 @@ fn is_undo(report: &RunReport) -> bool {
 pub struct Generation {
     /// The run's ID.
     pub id: String,
+    /// Its position among the runs of all users on the machine.
+    pub number: u64,
     /// Its project.
     pub project: String,
     /// The inventory host.
@@ -97,12 +87,13 @@ impl RecordedRun {
         self.run.project == owner.project && self.run.hosts.iter().any(|run| run.host == owner.host)
     }
 
-    pub(super) fn generations(&self) -> impl Iterator<Item = Generation> {
-        self.run.hosts.iter().map(|host_run| {
+    fn generations(&self, number: u64) -> impl Iterator<Item = Generation> {
+        self.run.hosts.iter().map(move |host_run| {
             let by_counts =
                 if host_run.failed > 0 { RunOutcome::Failed } else { RunOutcome::Succeeded };
             Generation {
                 id: self.run.id.clone(),
+                number,
                 project: self.run.project.clone(),
                 host: host_run.host.clone(),
                 began: self.run.began.clone(),
@@ -136,6 +127,13 @@ pub(super) struct EndedRun<'a> {
 }
 
 impl Ledger {
+    /// Returns the recorded runs, oldest first.
+    pub(super) fn generations(&self) -> Vec<Generation> {
+        let numbers =
+            run_numbers::fill_in(self.runs.iter().map(|past| (past.number, &*past.run.began)));
+        self.runs.iter().zip(numbers).flat_map(|(past, number)| past.generations(number)).collect()
+    }
+
     /// Returns the commit that a project was last applied from.
     pub(super) fn last_commit(&self, owner: &TaskOwner, scope: &RunScope) -> Option<&Commit> {
         self.last_run(owner, scope)?.commit.as_ref()
@@ -252,7 +250,9 @@ impl Ledger {
         let is_significant = |host_run: &HostRun| {
             let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
             let is_new_commit = |last: &RecordedRun| {
-                last.commit != *commit || last.omits_tasks && !scope.omits_tasks
+                last.commit.as_ref().map(ToString::to_string)
+                    != commit.as_ref().map(ToString::to_string)
+                    || last.omits_tasks && !scope.omits_tasks
             };
             !has_succeeded
                 || host_run.changed + host_run.failed > 0
@@ -263,8 +263,11 @@ impl Ledger {
         }
         // Another agent of this user may have recorded it.
         self.runs.retain(|past| past.run.id != run.id || past.run.hosts != run.hosts);
+        let numbers = self.runs.iter().filter_map(|past| past.number);
+        let number = ended.modules.map(|_| run_numbers::next(numbers));
         self.runs.push(RecordedRun {
             run: run.clone(),
+            number,
             commit: commit.clone(),
             is_undo: is_undo(ended.report),
             is_destroy: scope.is_destroy,

@@ -4,7 +4,7 @@
 //! absolute, with the links in its parent directories resolved. Any other name, and the key of a
 //! part, is replaced with its digest. The machine is never set.
 
-use super::model::digest;
+use super::encoding::digest;
 use indexmap::{IndexMap, IndexSet};
 use protocol::model::kind::Kind;
 use protocol::model::resource::{FilePartKind, Part, ResourceId};
@@ -134,11 +134,14 @@ mod tests {
 
     #[test]
     fn a_released_ledger_is_written_back_unchanged() {
-        let fixture = "../../engine/tests/released/9a7c455f/records/state/ledger.json";
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(fixture);
-        let text = std::fs::read_to_string(path).unwrap();
-        let ledger: Ledger = serde_json::from_str(&text).unwrap();
-        assert_eq!(serde_json::to_string(&ledger).unwrap(), text.trim_end());
+        for release in ["9a7c455f", "907c5814"] {
+            let fixture =
+                format!("../../engine/tests/released/{release}/records/state/ledger.json");
+            let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(fixture);
+            let text = std::fs::read_to_string(path).unwrap();
+            let ledger: Ledger = serde_json::from_str(&text).unwrap();
+            assert_eq!(serde_json::to_string(&ledger).unwrap(), text.trim_end());
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Recognises a loop item across runs, without storing it and without knowing which field names it.
 
-use super::model::{digest, is_default};
+use super::encoding::{digest, is_default};
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

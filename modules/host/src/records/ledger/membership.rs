@@ -1,12 +1,11 @@
 //! A user's membership of a group is a resource of its own, because with `append` no task ever takes
 //! it away. Its name is `USER:GROUP`.
 
+use super::model::MEMBERSHIP_KIND;
 use super::replay::ModuleRegistry;
 use crate::Host;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
-
-pub(super) const KIND: &str = "membership";
 
 /// Returns the user and the group.
 pub(super) fn parse(name: &str) -> Option<(&str, &str)> {
@@ -25,9 +24,9 @@ impl Host {
         for group in listed.iter().filter(|group| !group.is_empty()) {
             let name = format!("{user}:{group}");
             // A complete list removes memberships itself, so it only protects them from prune.
-            self.track_existence(KIND, &name, !appends || current.contains(group));
+            self.track_existence(MEMBERSHIP_KIND, &name, !appends || current.contains(group));
             if appends {
-                self.track_declared(KIND, &name, false);
+                self.track_declared(MEMBERSHIP_KIND, &name, false);
             }
         }
     }

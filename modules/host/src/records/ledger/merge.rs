@@ -1,16 +1,17 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
 use super::loop_item::short_digest;
-use super::membership;
+use super::model::Verdict;
 use super::model::{
-    Claim, Deployment, EDIT_KIND, Ledger, ManagedProperties, Origin, RemovalPolicy, ResourceRecord,
-    TaskRecord, TaskStatus,
+    Claim, Deployment, EDIT_KIND, Ledger, MEMBERSHIP_KIND, ManagedProperties, Origin,
+    RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus,
 };
-use super::queries::RunReport;
+use super::report::RunReport;
+use super::scope::RunScope;
 use super::skipped::{RecordedTask, file_of};
-use super::source::{RunScope, may_be_same_inventory};
+use super::source::may_be_same_inventory;
 use super::tracker::{Declaration, Finding};
-use super::verdict::{Evidence, Verdict};
+use super::verdict::Evidence;
 use indexmap::IndexMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::model::kind::Kind;
@@ -245,7 +246,7 @@ impl Deployment {
                 let is_only_visited = |entry: &ResourceRecord| {
                     claim.incidental
                         && entry.origin != Origin::Created
-                        && (is_container(&claim.id, entry) || entry.kind == membership::KIND)
+                        && (is_container(&claim.id, entry) || entry.kind == MEMBERSHIP_KIND)
                 };
                 !declared.iter().any(|(inventory, ids)| {
                     may_be_same_inventory(inventory, &task.source.inventory)
@@ -405,7 +406,7 @@ fn build_task_record(
     let is_withdrawn = |claim: &Claim| {
         !declaration.failed
             && (claim.id.named_kind().is_some_and(Kind::is_always_declared)
-                || claim.id.kind_name() == membership::KIND)
+                || claim.id.kind_name() == MEMBERSHIP_KIND)
     };
     let is_kept = |claim: &&Claim| {
         (claim.incidental || has_no_claims || is_same && claim.id.is_named())

@@ -1,9 +1,8 @@
 //! The data in `ledger.json`, format 2.
 
-use super::generations::RunOutcome;
+use super::encoding::{digest, is_default};
 use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
-use super::verdict::Verdict;
 use crate::files::metadata::context::PART_NAMES;
 use indexmap::IndexMap;
 use protocol::ledger as version1;
@@ -18,10 +17,14 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
 
 pub(super) const VERSION: u32 = 2;
+pub(super) const FILE_NAME: &str = "ledger.json";
 
 /// The kind of the entry that represents an edit which cannot be located in its file, and therefore
 /// not undone.
 pub(super) const EDIT_KIND: &str = "edit";
+
+/// The kind of a user's membership of a group.
+pub(super) const MEMBERSHIP_KIND: &str = "membership";
 
 /// Everything that one user's agent has recorded on a host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -44,6 +47,9 @@ pub(crate) struct Ledger {
 pub(super) struct RecordedRun {
     #[serde(flatten)]
     pub(super) run: version1::Run,
+    /// See `run_numbers`. `None` for a killed run, and for the runs of earlier releases.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) number: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) commit: Option<Commit>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -73,6 +79,23 @@ pub struct Commit {
     pub id: String,
     /// Whether the work tree had uncommitted changes. `None` if git could not be run.
     pub dirty: Option<bool>,
+    /// What identifies its changes after it was rewritten.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub content: Option<Box<CommitContent>>,
+}
+
+/// Identifies a commit's changes after a squash merge, a rebase or a new message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommitContent {
+    /// The commit from which its branch starts.
+    pub base: String,
+    /// The ID of its tree.
+    pub tree: String,
+    /// The patch ID of all changes since `base`.
+    pub squashed: Option<String>,
+    /// The patch ID of each commit since `base`.
+    pub patches: Vec<String>,
 }
 
 /// What one project manages for one inventory host.
@@ -379,15 +402,6 @@ pub struct TaskSummary {
     pub invocation_digest: String,
 }
 
-pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
-}
-
-/// Returns a 128-bit digest in hex.
-pub(super) fn digest(text: impl AsRef<[u8]>) -> String {
-    blake3::hash(text.as_ref()).to_hex()[..32].to_owned()
-}
-
 impl Default for Ledger {
     fn default() -> Ledger {
         Ledger {
@@ -424,7 +438,7 @@ impl Ledger {
 impl Commit {
     /// Describes a commit by its object name and the state of the work tree.
     pub fn new(id: String, dirty: Option<bool>) -> Commit {
-        Commit { id, dirty }
+        Commit { id, dirty, content: None }
     }
 }
 
@@ -520,14 +534,6 @@ impl Deployment {
     }
 }
 
-/// Converts the text of a recorded path back to a path, which need not be UTF-8.
-pub(super) fn to_path(text: &str) -> PathBuf {
-    <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(
-        protocol::byte_text::to_raw_bytes(text),
-    )
-    .into()
-}
-
 impl ResourceRecord {
     pub(super) fn kind(&self) -> Kind {
         Kind::of(&self.kind)
@@ -535,7 +541,7 @@ impl ResourceRecord {
 
     /// Returns true if a secret was removed from the name. `id` has the digest of the real name.
     pub(super) fn has_masked_name(&self, id: &ResourceId) -> bool {
-        self.name.contains(super::secret_names::MASK) && digest(&self.name) != id.name
+        self.name.contains(super::encoding::MASK) && digest(&self.name) != id.name
     }
 }
 
@@ -611,4 +617,30 @@ impl ManagedProperties {
             _ => PART_NAMES.into_iter().zip(self.context).any(|part| part == (field, true)),
         }
     }
+}
+
+/// How a run has ended on a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RunOutcome {
+    /// It did all that it was asked to do.
+    Succeeded,
+    /// A task failed or was refused.
+    Failed,
+    /// It was stopped or killed.
+    Interrupted,
+    /// The lockout guard or `revert_after` reverted some of its changes.
+    RolledBack,
+}
+
+/// What has become of a recorded task. If the evidence differs, the later variant wins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// It has left the playbook, so its resources are pruned.
+    Dropped,
+    /// Only the user can tell. Its resources stay, and count as work left.
+    Undecided,
+    /// It still exists, so its resources stay.
+    Skipped,
 }

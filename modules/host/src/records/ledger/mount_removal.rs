@@ -1,8 +1,8 @@
 //! Removes a mount and its fstab entry for prune and destroy.
 
 use super::model::{Deployment, TaskStatus};
-use super::prune::{Orphan, Retention};
-use super::removal::CHANGED_REASON;
+use super::orphan::CHANGED_REASON;
+use super::orphan::{Orphan, Retention};
 use crate::Host;
 use crate::system::mounts::{FstabEntry, KIND, MEMORY_FS_TYPES};
 use protocol::model::kind::Kind;

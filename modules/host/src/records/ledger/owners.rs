@@ -2,7 +2,7 @@
 
 use super::compare::PartIndexCache;
 use super::model::{Deployment, Ledger, TaskRecord, TaskStatus};
-use super::prune::RequiredResources;
+use super::required_resources::RequiredResources;
 use super::source::may_be_same_inventory;
 use crate::Host;
 use indexmap::IndexMap;

@@ -1,6 +1,6 @@
 //! Finds parts in the text of a file: lines, blocks, keys, cron jobs and settings.
 
-use super::model::digest;
+use super::encoding::digest;
 use crate::files::edit::lines::strip_line_ending;
 use formats::authorized_keys::Key;
 use protocol::model::resource::FilePartKind;

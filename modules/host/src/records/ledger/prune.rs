@@ -7,279 +7,22 @@ use super::compare::{self, PartIndexCache};
 use super::ids::named_id;
 use super::membership;
 use super::model::{
-    Claim, Deployment, EDIT_KIND, Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord,
-    TaskStatus, TaskSummary,
+    Deployment, EDIT_KIND, Ledger, MEMBERSHIP_KIND, Origin, RemovalPolicy, ResourceRecord,
+    TaskRecord, TaskStatus,
 };
+use super::orphan::{Orphan, Retention, resolves_to};
 use super::owners::OtherOwners;
-use super::queries::RunReport;
 use super::replay::{self, ModuleRegistry};
-use super::source::Stage;
+use super::report::RunReport;
+use super::required_resources::RequiredResources;
 use super::tracker::Declaration;
 use crate::Host;
 use crate::files::display_path;
 use indexmap::IndexMap;
 use protocol::ledger::Run;
 use protocol::model::kind::{Kind, Mechanism};
-use protocol::model::resource::{FilePartKind, ResourceId};
-use serde::{Deserialize, Serialize};
+use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
-use std::ffi::OsString;
-use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
-
-/// A resource that the run did not declare.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Orphan {
-    /// The task that declared it last.
-    pub task: TaskSummary,
-    /// Its kind and name, for messages.
-    pub label: String,
-    /// The name used in the change that removes it. It may contain a secret.
-    pub change_name: String,
-    /// The play and name of each handler that its tasks notified.
-    pub handlers: Vec<(String, String)>,
-    /// Why it is kept, if that is already certain.
-    pub retention: Option<Retention>,
-    /// True if it was created along with another resource, as a user's home is.
-    pub is_companion: bool,
-    /// True if the project created it.
-    pub is_created: bool,
-    #[serde(with = "super::ids")]
-    pub(super) id: ResourceId,
-    pub(super) entry: ResourceRecord,
-    /// If the orphan is a line or block, the recorded name of the file or crontab that contains it.
-    pub(super) container_name: String,
-    /// The task's record, without its claims.
-    pub(super) record: TaskRecord,
-    /// True for the file of a systemd unit that a task still declares.
-    pub(super) is_unit_declared: bool,
-    /// True if it is kept only because the run cannot tell whether a task still declares it.
-    #[doc(hidden)]
-    #[serde(default)]
-    pub is_undecided: bool,
-}
-
-/// Why an orphan is kept.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Retention {
-    /// The reason, for messages; empty if the orphan is not worth mentioning.
-    pub reason: String,
-    /// True if it can never be pruned, so the ledger forgets it after reporting it once.
-    pub is_permanent: bool,
-}
-
-impl Retention {
-    pub(super) fn temporary(reason: impl Into<String>) -> Retention {
-        Retention { reason: reason.into(), is_permanent: false }
-    }
-
-    pub(super) fn permanent(reason: impl Into<String>) -> Retention {
-        Retention { reason: reason.into(), is_permanent: true }
-    }
-}
-
-impl Orphan {
-    /// Returns the kind of resource.
-    pub fn kind(&self) -> &str {
-        &self.entry.kind
-    }
-
-    /// Returns true if it is a system package, which only `--prune-packages` removes.
-    pub fn is_package(&self) -> bool {
-        self.entry.kind() == Kind::Package
-    }
-
-    /// Returns the user's name if the orphan is a user account.
-    pub fn user(&self) -> Option<&str> {
-        (self.entry.kind() == Kind::User).then_some(&self.change_name)
-    }
-
-    /// Returns true if its `change_name` is a secret as a whole.
-    pub fn has_secret_name(&self) -> bool {
-        !self.id.kind().is_path() && self.entry.has_masked_name(&self.id)
-    }
-
-    /// Returns true for a user, a membership, an SSH key or a password.
-    #[doc(hidden)]
-    pub fn is_login(&self) -> bool {
-        self.user().is_some()
-            || self.kind() == membership::KIND
-            || self.id.part.as_ref().is_some_and(|part| {
-                matches!(part.kind, Some(FilePartKind::SshKey | FilePartKind::Password))
-            })
-    }
-
-    /// Returns its identity.
-    #[doc(hidden)]
-    pub fn id(&self) -> &ResourceId {
-        &self.id
-    }
-
-    /// Returns the position that its task had in the run.
-    #[doc(hidden)]
-    pub fn stage(&self) -> Option<&Stage> {
-        self.record.source.stage.as_ref()
-    }
-
-    /// Returns true if it is a systemd unit, or the file of one.
-    #[doc(hidden)]
-    pub fn is_unit(&self) -> bool {
-        self.entry.kind() == Kind::Unit
-            || self.id.path().is_some_and(|path| super::removal::unit_name(&path).is_some())
-    }
-
-    /// Returns true for the file of a unit that a task may still declare.
-    #[doc(hidden)]
-    pub fn is_unit_declared(&self) -> bool {
-        self.is_unit_declared
-    }
-
-    /// Orders removals so that nothing is removed while another orphan still needs it.
-    fn removal_order(&self) -> (u8, std::cmp::Reverse<usize>) {
-        let depth = |path: &Path| path.components().count();
-        let phase = match (self.entry.kind(), self.id.path()) {
-            (_, Some(path))
-                if super::removal::unit_name(&path).is_some()
-                    && self.entry.kind() != Kind::Directory =>
-            {
-                1
-            }
-            // Removing a part first would make its file look changed.
-            (Kind::File | Kind::Link, _)
-                if self.entry.removal != RemovalPolicy::IfEmpty && self.entry.account.is_none() =>
-            {
-                2
-            }
-            _ if self.id.part.is_some() => 3,
-            (Kind::Crontab, _) => 4,
-            (Kind::User, _) => 5,
-            // A mount follows its content, and precedes its mount point.
-            (Kind::Directory, Some(path)) => return (7, std::cmp::Reverse(2 * depth(&path))),
-            (Kind::Mount, _) => {
-                return (7, std::cmp::Reverse(2 * depth(Path::new(&self.change_name)) + 1));
-            }
-            (_, Some(_)) => 6,
-            (Kind::Group, _) => 8,
-            (Kind::Package, _) => 9,
-            _ => 0,
-        };
-        (phase, std::cmp::Reverse(0))
-    }
-}
-
-/// What the tasks of one deployment need on the host, directly or indirectly.
-pub(super) struct RequiredResources<'a> {
-    pub(super) deployment: &'a Deployment,
-    pub(super) ids: HashSet<&'a ResourceId>,
-    whole_files: HashSet<&'a ResourceId>,
-    parent_directories: HashSet<PathBuf>,
-    paths_by_name: HashMap<OsString, Vec<PathBuf>>,
-    pub(super) parts: HashMap<ResourceId, Vec<&'a ResourceId>>,
-    /// The line numbers that the required parts of each file or crontab occupy, computed on demand.
-    occupied_lines: HashMap<ResourceId, HashSet<usize>>,
-}
-
-impl<'a> RequiredResources<'a> {
-    pub(super) fn new(
-        deployment: &'a Deployment,
-        tasks: impl Iterator<Item = &'a TaskRecord>,
-    ) -> RequiredResources<'a> {
-        let mut required = RequiredResources {
-            deployment,
-            ids: HashSet::new(),
-            whole_files: HashSet::new(),
-            parent_directories: HashSet::new(),
-            paths_by_name: HashMap::new(),
-            parts: HashMap::new(),
-            occupied_lines: HashMap::new(),
-        };
-        let is_present =
-            |claim: &&Claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent);
-        for claim in tasks.flat_map(|task| &task.claims).filter(is_present) {
-            required.whole_files.extend(claim.managed_properties.content.then_some(&claim.id));
-            if !required.ids.insert(&claim.id) {
-                continue;
-            }
-            if let Some(container) = claim.id.container() {
-                required.parts.entry(container).or_default().push(&claim.id);
-            } else if let Some(path) = claim.id.path() {
-                let new_parents = path
-                    .ancestors()
-                    .skip(1)
-                    .take_while(|parent| !required.parent_directories.contains(*parent));
-                required
-                    .parent_directories
-                    .extend(new_parents.map(Path::to_path_buf).collect::<Vec<_>>());
-                required
-                    .paths_by_name
-                    .entry(path.file_name().unwrap_or_default().to_owned())
-                    .or_default()
-                    .push(path);
-            }
-        }
-        required
-    }
-
-    /// Returns what the current and the skipped tasks of a deployment need.
-    pub(super) fn of_remaining_tasks(deployment: &'a Deployment) -> RequiredResources<'a> {
-        RequiredResources::new(
-            deployment,
-            deployment.tasks.iter().filter(|task| !matches!(task.status, TaskStatus::Dropped(_))),
-        )
-    }
-
-    /// Returns true if these tasks need the resource `id`, which the deployment `owner` has
-    /// recorded. `containers` caches the files and crontabs in which lines and blocks are looked
-    /// up.
-    pub(super) fn requires(
-        &mut self,
-        host: &mut Host,
-        containers: &mut PartIndexCache,
-        owner: &Deployment,
-        id: &ResourceId,
-    ) -> bool {
-        if self.ids.contains(id) {
-            return true;
-        }
-        if let Some(path) = id.path() {
-            // A bind mount gives a directory a second path that no link reveals.
-            let parent_id = |path: &Path| {
-                std::fs::metadata(path.parent()?).ok().map(|stat| (stat.dev(), stat.ino()))
-            };
-            let mut same_name_paths = self
-                .paths_by_name
-                .get(path.file_name().unwrap_or_default())
-                .into_iter()
-                .flatten()
-                .peekable();
-            let parent_inode = same_name_paths.peek().and_then(|_| parent_id(&path));
-            return self.parent_directories.contains(&path)
-                || parent_inode.is_some()
-                    && same_name_paths.any(|other| parent_id(other) == parent_inode);
-        }
-        let Some(container) = id.container() else { return false };
-        let Some(parts) =
-            self.parts.get(&container).filter(|_| !self.whole_files.contains(&container))
-        else {
-            return self.whole_files.contains(&container);
-        };
-        // The same text may now be declared by another module, or inside a block.
-        let mut lines = |deployment, id| {
-            containers
-                .find(host, deployment, id)
-                .ok()
-                .flatten()
-                .map(|found| found.ranges)
-                .unwrap_or_default()
-        };
-        let occupied = self.occupied_lines.entry(container).or_insert_with(|| {
-            parts.iter().flat_map(|part| lines(self.deployment, part)).flatten().collect()
-        });
-        lines(owner, id).into_iter().flatten().any(|line| occupied.contains(&line))
-    }
-}
 
 /// A claim of a task that the run did not declare.
 struct FormerClaim<'a> {
@@ -293,6 +36,7 @@ struct FormerClaim<'a> {
 struct OrphanSearch<'a> {
     ledger: &'a Ledger,
     run: &'a Run,
+    is_destroy: bool,
     deployment: &'a Deployment,
     file_users: HashMap<&'a ResourceId, Vec<&'a Declaration>>,
     containers: PartIndexCache,
@@ -341,6 +85,7 @@ impl Ledger {
         let mut search = OrphanSearch {
             ledger: self,
             run: &report.run,
+            is_destroy: report.scope.is_destroy,
             deployment,
             file_users: file_users(declarations),
             containers: PartIndexCache::default(),
@@ -365,7 +110,7 @@ impl Ledger {
             .filter(|orphan| orphan.retention.is_none())
             .filter_map(|orphan| orphan.id.path());
         let units: HashSet<String> =
-            unit_files.filter_map(|path| super::removal::unit_name(&path)).collect();
+            unit_files.filter_map(|path| super::orphan::unit_name(&path)).collect();
         for orphan in orphans.iter_mut().filter(|orphan| {
             orphan.entry.kind() == Kind::Unit && units.contains(&orphan.entry.name)
         }) {
@@ -391,7 +136,7 @@ impl Ledger {
             .collect();
         orphans.retain_mut(|orphan| {
             let is_of_leaver =
-                orphan.kind() == membership::KIND && users.contains(&orphan.change_name);
+                orphan.kind() == MEMBERSHIP_KIND && users.contains(&orphan.change_name);
             orphan.is_companion |= is_of_leaver;
             !is_of_leaver || orphan.retention.is_none()
         });
@@ -475,7 +220,16 @@ impl OrphanSearch<'_> {
                 && self.retention(host, modules, id, entry, task).is_none();
             Some(Retention::temporary("its task still exists, but this run did not evaluate it"))
         } else {
-            self.retention(host, modules, id, entry, task)
+            let mut retention = self.retention(host, modules, id, entry, task);
+            if let Some(kept) = retention.as_mut().filter(|kept| kept.is_permanent)
+                && entry.origin != Origin::Created
+                && !is_incidental
+                && !self.is_destroy
+                && super::access::is_access(id, entry)
+            {
+                (kept.is_permanent, is_undecided) = (false, true);
+            }
+            retention
         };
         let container =
             id.container().and_then(|container| deployment.resources.get_key_value(&container));
@@ -483,7 +237,7 @@ impl OrphanSearch<'_> {
             tasks().flat_map(|task| &task.handlers).collect();
         let unit = id
             .path()
-            .and_then(|path| super::removal::unit_name(&path))
+            .and_then(|path| super::orphan::unit_name(&path))
             .map(|unit| named_id(Kind::Unit.name(), &unit));
         // Only the removal of a named resource, a unit or a copy needs the task's arguments.
         let needs_arguments =
@@ -588,7 +342,7 @@ impl OrphanSearch<'_> {
                     })
             }
             Mechanism::Crontab => None,
-            _ if entry.kind == membership::KIND => None,
+            _ if entry.kind == MEMBERSHIP_KIND => None,
             Mechanism::Package if traits.installs_packages => {
                 package_retention(host, id, entry, task)
             }
@@ -685,7 +439,7 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &ResourceRecord)) -> 
     match id.path() {
         Some(path) if resolves_to(host, &entry.name, &path) => entry.name.clone(),
         Some(path) => display_path(&path),
-        None if entry.kind == membership::KIND => {
+        None if entry.kind == MEMBERSHIP_KIND => {
             membership::parse(&entry.name).map_or(&*entry.name, |(user, _)| user).to_owned()
         }
         None if entry.has_masked_name(id) => compare::account_name(host, id, &entry.name)
@@ -694,15 +448,4 @@ fn change_name(host: &mut Host, (id, entry): (&ResourceId, &ResourceRecord)) -> 
             .unwrap_or_else(|| entry.name.clone()),
         None => entry.name.clone(),
     }
-}
-
-/// Returns true if `name` is `path` once the symlinks in its parent directories are resolved.
-pub(super) fn resolves_to(host: &mut Host, name: &str, path: &Path) -> bool {
-    let name = Path::new(name);
-    name == path
-        || name.is_absolute()
-            && host
-                .files()
-                .resolve_recording_links(name, false, &mut Vec::new())
-                .is_ok_and(|resolved| resolved == path)
 }

@@ -2,22 +2,21 @@
 
 use super::adoption::Adoption;
 use super::drift::DriftScope;
-use super::model::{Commit, TaskRecord};
-use super::prune::Orphan;
-use super::skipped::SkippedTasks;
-use super::source::{InventoryId, RunScope};
-use super::summary::PartSummary;
-use super::undo::{StepRequest, UndoRecording, UndoStep};
-use protocol::ledger::{OwnerOverlap, Run, TaskOwner};
+use super::model::Commit;
+use super::orphan::Orphan;
+use super::report::RunReport;
+use super::source::InventoryId;
+use super::undo::{StepRequest, UndoStep};
+use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::wire::{Encoded, LedgerQuery};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A query or update of one user's ledger.
 #[derive(Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Query {
-    /// Returns the [`Summary`] for an inventory host.
+    /// Returns the [`Summary`](super::Summary) for an inventory host.
     Summary(String),
     /// Returns the [`DriftReport`](super::DriftReport) for an inventory host, and optionally only
     /// one project.
@@ -50,62 +49,6 @@ pub enum Query {
     /// Lists or adopts existing resources.
     #[doc(hidden)]
     Adopt(Box<Adoption>),
-}
-
-/// The details of a run on one host that only the controller has.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct RunReport {
-    /// The run, with only this host.
-    pub run: Run,
-    /// The commit that it was started from.
-    pub commit: Option<Commit>,
-    /// The tasks that it did not evaluate.
-    pub skipped: SkippedTasks,
-    /// The users that its tasks became.
-    pub users: BTreeSet<String>,
-    /// The names of the tasks that declared resources on another host.
-    pub delegated_tasks: BTreeSet<String>,
-    /// The names of the plays that the host took part in.
-    pub plays: BTreeSet<String>,
-    /// True if the host was reached over several connections, so that one user may have several
-    /// agents.
-    pub has_several_connections: bool,
-    /// True if the user interrupted it, and is waiting for it to end.
-    pub is_interrupted: bool,
-    /// The only role that the run covers. The tasks of all other roles remain declared.
-    #[serde(default)]
-    pub role: Option<String>,
-    /// The run under which undo data is kept.
-    #[serde(default)]
-    pub recording: Option<UndoRecording>,
-    /// The tasks whose effects no agent could record for an undo, each with the reason.
-    #[serde(default)]
-    pub irreversible: Vec<(String, String)>,
-    /// The other tasks that ran commands, although they reported no change.
-    #[serde(default)]
-    pub unreported: Vec<String>,
-    /// What the run is responsible for.
-    #[doc(hidden)]
-    #[serde(default)]
-    pub scope: Box<RunScope>,
-}
-
-/// The ledger data that `ReadLedger` does not return.
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Summary {
-    /// The commits of runs, by run ID.
-    pub commits: BTreeMap<String, Commit>,
-    /// The users that each project's tasks became.
-    pub users: BTreeMap<String, BTreeSet<String>>,
-    /// The IDs of the runs that were undos.
-    #[serde(default)]
-    pub undos: BTreeSet<String>,
-    /// This user's part of the machine's record.
-    #[doc(hidden)]
-    #[serde(default)]
-    pub part: PartSummary,
 }
 
 /// A ledger's view of the current run.
@@ -145,6 +88,10 @@ pub struct Inspection {
     #[doc(hidden)]
     #[serde(default)]
     pub handed_over: Vec<(String, String)>,
+    /// True if the project still declares any access.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub declares_access: bool,
 }
 
 /// An orphan that was not removed.
@@ -164,27 +111,8 @@ pub struct DeclaredAccounts(pub(super) BTreeSet<String>);
 impl DeclaredAccounts {
     /// Returns true if a task declares the user, or an SSH key for the user.
     pub fn contains(&self, user: &str) -> bool {
-        self.0.contains(&super::model::digest(user))
+        self.0.contains(&super::encoding::digest(user))
     }
-}
-
-impl RunReport {
-    /// Starts the report of a run.
-    pub fn of(run: Run) -> RunReport {
-        RunReport { run, ..RunReport::default() }
-    }
-
-    /// Returns false if the task belongs to another inventory, or the run is limited to another role.
-    pub(super) fn covers_task(&self, task: &TaskRecord) -> bool {
-        (self.role.is_none() || self.role.as_deref() == task.role())
-            && self.scope.covers_inventory(&task.source.inventory)
-            && !self.scope.is_other_operators_copy(task)
-    }
-}
-
-/// Returns false if the run is limited to a role, and the orphan's task is not in that role.
-pub fn covers_orphan(report: &RunReport, orphan: &Orphan) -> bool {
-    report.covers_task(&orphan.record)
 }
 
 impl Query {

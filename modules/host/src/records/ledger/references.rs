@@ -4,8 +4,8 @@
 use super::compare;
 use super::model::{Deployment, RemovalPolicy};
 use super::named_paths::PathScanner;
-use super::prune::{Orphan, Retention};
-use super::source::RunScope;
+use super::orphan::{Orphan, Retention};
+use super::scope::RunScope;
 use crate::Host;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use protocol::listing::{ListingBuilder, ListingEntry, ListingEntryKind};

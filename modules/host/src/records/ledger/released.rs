@@ -1,8 +1,8 @@
 //! A format 1 view of the ledger, for the messages and functions of released versions. See
 //! [`crate::records::ledger`] for the ledger itself.
 
-use super::generations::RunOutcome;
-use super::queries::RunReport;
+use super::model::RunOutcome;
+use super::report::RunReport;
 use crate::records::ledger::{storage, version1};
 use protocol::change::{Action, Change};
 use protocol::ledger::{ExecutedTask, Ledger, Resource, Run, Task, UndoneTask};

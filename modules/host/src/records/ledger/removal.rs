@@ -2,8 +2,10 @@
 
 use super::ids::locate_part;
 use super::membership;
+use super::model::MEMBERSHIP_KIND;
 use super::model::RemovalPolicy;
-use super::prune::{Orphan, Retention, resolves_to};
+use super::orphan::{CHANGED_REASON, unit_name};
+use super::orphan::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
 use super::{compare, mount_removal, policy, removal_check};
 use crate::Host;
@@ -19,14 +21,6 @@ use protocol::outcome::ModuleError;
 use protocol::unstable::name_service::Key;
 use protocol::value::{Map, Value};
 use std::path::Path;
-
-pub(super) const CHANGED_REASON: &str = "it was changed since the last apply";
-const UNIT_DIRECTORIES: [&str; 4] = [
-    "/etc/systemd/system",
-    "/lib/systemd/system",
-    "/usr/lib/systemd/system",
-    "/usr/local/lib/systemd/system",
-];
 
 /// What to do with an orphan.
 #[derive(Clone)]
@@ -44,17 +38,6 @@ pub(super) enum RemovalStep {
     Run(String, Map),
     /// Another step removes it.
     RemovedByOtherStep,
-}
-
-/// Returns the name of the system unit that a file defines.
-pub(super) fn unit_name(path: &Path) -> Option<String> {
-    let name = path.file_name()?.to_str()?;
-    let is_unit = [".service", ".socket", ".timer", ".path", ".mount", ".automount", ".target"]
-        .iter()
-        .any(|suffix| name.ends_with(suffix));
-    (is_unit
-        && UNIT_DIRECTORIES.iter().any(|directory| path.parent() == Some(Path::new(directory))))
-    .then(|| name.to_owned())
 }
 
 fn removal_arguments(name: impl Into<Value>) -> Map {
@@ -93,7 +76,7 @@ pub(super) fn prepare(
                 ]),
             ),
             (None, Mechanism::Mount) => RemovalStep::RemoveMount,
-            (None, _) if orphan.kind() == membership::KIND => RemovalStep::RemoveMembership,
+            (None, _) if orphan.kind() == MEMBERSHIP_KIND => RemovalStep::RemoveMembership,
             (None, mechanism) if mechanism != Mechanism::Crontab && orphan.id.is_named() => {
                 prepare_module_removal(host, modules, orphan, orphans)
             }

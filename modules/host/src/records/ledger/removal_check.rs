@@ -6,10 +6,10 @@ mod packages;
 
 pub(super) use packages::package_that_needs;
 
+use super::encoding::size_and_mtime;
 use super::model::TaskRecord;
+use super::orphan::{Orphan, Retention};
 use super::policy::bool_argument;
-use super::prune::{Orphan, Retention};
-use super::tracker::size_and_mtime;
 use crate::Host;
 use crate::command::quoted;
 use formats::digest::CONTENT_ALGORITHM;

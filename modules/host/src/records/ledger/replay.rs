@@ -1,6 +1,7 @@
 //! Plans a recorded task again, for resources that only their module can inspect.
 
-use super::model::{TaskRecord, digest};
+use super::encoding::digest;
+use super::model::TaskRecord;
 use crate::Host;
 use crate::traits::ModuleTraits;
 use protocol::change::{Change, Field};

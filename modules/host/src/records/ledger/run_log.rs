@@ -3,17 +3,21 @@
 
 use super::compare::PartIndexCache;
 use super::drift::DriftScope;
-use super::generations::{EndedRun, RunOutcome};
+use super::encoding::digest;
+use super::generations::EndedRun;
 use super::journal::RunJournals;
-use super::model::{Claim, Deployment, Ledger, RecordedRun, digest};
-use super::prune::{Orphan, RequiredResources};
-use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport};
+use super::model::RunOutcome;
+use super::model::{Claim, Deployment, Ledger, RecordedRun};
+use super::orphan::Orphan;
+use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query};
 use super::replay::ModuleRegistry;
+use super::report::RunReport;
+use super::required_resources::RequiredResources;
+use super::scope::RunScope;
 use super::secret_names::TaskSecrets;
-use super::source::RunScope;
 use super::tracker::{Declaration, TrackedTask, tracked_task};
 use super::undo::{LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory};
-use super::{conflicts, removal, storage, undo, version1};
+use super::{conflicts, gaps, removal, run_numbers, storage, undo, version1};
 use crate::Host;
 use crate::state_files::{pending_handlers, store};
 use protocol::ledger::{Run, TaskOwner};
@@ -207,6 +211,7 @@ impl RunLog {
         let index = ledger.find_or_add_deployment(&owner.project, &owner.host);
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
+        inspection.declares_access = deployment.declared_access().next().is_some();
         inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
         if host_run.complete {
             inspection.orphans = ledger.orphans(host, modules, index, report, &self.declarations);
@@ -379,7 +384,11 @@ impl RunLog {
         let unreachable = storage::update(|ledger| {
             ledger.record_run(host, &ended);
             unreachable_handlers(ledger, &report)
-        })?;
+        });
+        if unreachable.is_err() && report.run.hosts.iter().any(|host_run| host_run.changed > 0) {
+            gaps::mark_unrecorded(&report.run);
+        }
+        let unreachable = unreachable?;
         let Some((file, unreachable)) =
             pending_handlers::file_path().zip(unreachable.filter(|all| !all.is_empty()))
         else {
@@ -549,6 +558,7 @@ impl Ledger {
             recorded: recorded.collect(),
             users: deployments.flat_map(|deployment| deployment.users.iter().cloned()).collect(),
             root_has_data: store::root_may_have("undo"),
+            clock: run_numbers::clock(),
         })
     }
 }

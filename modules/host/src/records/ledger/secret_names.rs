@@ -4,12 +4,13 @@
 //! component is found again by listing its directory, so the ledger reveals nothing that the file
 //! system does not.
 
-use super::model::{Ledger, digest, to_path};
+use super::encoding::MASK;
+use super::encoding::{digest, to_path};
+use super::model::Ledger;
 use protocol::value::Value;
 use protocol::wire::Secrets;
 use std::collections::HashMap;
 
-pub(super) const MASK: &str = "(sensitive)";
 const DIGEST_PREFIX: &str = "(sensitive)#";
 /// A shorter secret is masked only if it is a whole name, since it would match by chance.
 const MIN_SECRET_BYTES: usize = 4;

@@ -1,8 +1,8 @@
 //! The tasks that a run did not evaluate on a host, and the recorded tasks that they resemble. A task
 //! may have been renamed or moved since it was recorded. `verdict` decides what a resemblance proves.
 
+use super::encoding::digest;
 use super::loop_item::LoopItem;
-use super::model::digest;
 use protocol::value::Value;
 use protocol::wildcard::matches;
 use serde::{Deserialize, Serialize};

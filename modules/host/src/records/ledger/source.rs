@@ -1,13 +1,9 @@
-//! Where a task comes from, and which recorded tasks a run is responsible for.
+//! Where a task comes from.
 
+use super::encoding::is_default;
 use super::environment_values::EnvironmentValues;
 use super::loop_item::LoopItem;
-use super::model::{TaskRecord, is_default};
-use super::prune::Orphan;
-use protocol::messages::PendingHandler;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
-use std::time::Duration;
 
 /// The sources of an inventory, relative to the repository if they are in it. Empty if unknown.
 pub type InventoryId = Vec<String>;
@@ -56,68 +52,7 @@ pub struct Stage {
     pub flushes: usize,
 }
 
-/// What a run is responsible for on one host.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct RunScope {
-    /// Its inventory.
-    pub inventory: InventoryId,
-    /// The earlier locations of that inventory.
-    pub former_inventories: BTreeSet<InventoryId>,
-    /// The playbook files whose plays it shares with other projects.
-    pub playbooks: BTreeSet<String>,
-    /// True if tags, `--target` or `--start-at-task` leave out some of the host's tasks.
-    pub omits_tasks: bool,
-    /// A digest of those options, if it omits tasks.
-    pub selection: String,
-    /// The names of the tasks that ran without `become`, if the machine has other operators.
-    pub login_tasks: BTreeSet<String>,
-    /// The home directories of those operators.
-    pub operator_homes: BTreeSet<String>,
-    /// True if every host has run every task, including those that it delegates.
-    pub is_complete_everywhere: bool,
-    /// True for `engine destroy`.
-    pub is_destroy: bool,
-    /// True if it removes orphans, or plans to.
-    pub is_pruning: bool,
-    /// The users that it logged in as, if there are several.
-    pub logins: BTreeSet<String>,
-    /// The machines that the host has delegated tasks to.
-    pub delegates: BTreeSet<String>,
-    /// The orphans that it was asked to remove.
-    pub due_removals: Vec<Orphan>,
-    /// The projects that it takes over because their playbooks were deleted or renamed.
-    pub deleted_projects: BTreeSet<String>,
-    /// The handlers that an undo cannot repeat: those of this apply, or of the runs that this undo reverts.
-    pub unrepeatable_handlers: Vec<PendingHandler>,
-    /// The time since it started.
-    pub elapsed: Duration,
-}
-
 /// Returns true unless both inventories are known and differ.
 pub(super) fn may_be_same_inventory(a: &[String], b: &[String]) -> bool {
     a.is_empty() || b.is_empty() || a == b
-}
-
-impl RunScope {
-    /// Returns true if this is another operator's ledger, and the task manages that operator's own
-    /// copy of a resource, as a path with `~` or a crontab is.
-    pub(super) fn is_other_operators_copy(&self, task: &TaskRecord) -> bool {
-        self.login_tasks.contains(&task.name)
-            && std::env::var("HOME").is_ok_and(|home| {
-                self.operator_homes.contains(&home)
-                    && task.claims.iter().any(|claim| {
-                        claim
-                            .id
-                            .whole()
-                            .path()
-                            .map_or(claim.id.part.is_some(), |path| path.starts_with(&home))
-                    })
-            })
-    }
-
-    /// Returns true if what was applied with this inventory belongs to the run.
-    pub fn covers_inventory(&self, inventory: &[String]) -> bool {
-        may_be_same_inventory(&self.inventory, inventory)
-            || self.former_inventories.contains(inventory)
-    }
 }

@@ -1,11 +1,14 @@
 //! Reads and writes `ledger.json`.
 
-use super::generations::{EndedRun, RunOutcome};
+use super::encoding::size_and_mtime;
+use super::encoding::to_path;
+use super::generations::EndedRun;
 use super::ids::named_id;
-use super::model::{Deployment, Ledger, Origin, VERSION, to_path};
-use super::queries::RunReport;
-use super::source::RunScope;
-use super::tracker::{Declaration, size_and_mtime};
+use super::model::RunOutcome;
+use super::model::{Deployment, FILE_NAME, Ledger, Origin, VERSION};
+use super::report::RunReport;
+use super::scope::RunScope;
+use super::tracker::Declaration;
 use super::undo;
 use crate::large_content::LargeContent;
 use crate::state_files::{pending_handlers, store};
@@ -14,12 +17,10 @@ use protocol::ledger::{OwnerOverlap, Run, TaskOwner, UndoneTask};
 use protocol::messages::UndeclaredResources;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
-use protocol::wire::FromAgent;
+use protocol::wire::{Encoded, FromAgent};
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
-
-const FILE_NAME: &str = "ledger.json";
 
 /// The only field that every format has.
 #[derive(Default, Deserialize)]
@@ -144,7 +145,14 @@ pub fn task_owners(user: &str) -> FromAgent {
         names: ledger.deployment_names(),
         ..UndeclaredResources::default()
     };
-    FromAgent::TaskOwners { names, inventories: ledger.inventories() }
+    let mut owners = HashSet::new();
+    let mut last_runs = ledger.generations();
+    last_runs.reverse();
+    last_runs.retain(|run| {
+        owners.insert((run.project.clone(), run.host.clone(), run.inventory.clone()))
+    });
+    let last_runs = Encoded::new(&last_runs);
+    FromAgent::TaskOwners { names, inventories: ledger.inventories(), last_runs }
 }
 
 /// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.

@@ -1,16 +1,16 @@
 //! Describes one user's part of a machine's record, and where the other parts are.
 
+use super::gaps::{self, RecordGap};
 use super::generations::Generation;
-use super::model::{Ledger, RecordedRun};
-use super::queries::Summary;
+use super::model::{Commit, Ledger};
 use super::source::InventoryId;
 use crate::Host;
-use crate::state_files::store;
+use crate::state_files::{run_lock, store};
 use indexmap::IndexSet;
 use protocol::ledger::TaskOwner;
 use protocol::unstable::name_service::{self, Key, PasswdEntry};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -38,6 +38,10 @@ pub struct PartSummary {
     pub generations: Vec<Generation>,
     /// The projects and host names that have the journal of a run which has not ended.
     pub unended: Vec<TaskOwner>,
+    /// For root: tells this ledger from a copy of it on a clone of the machine.
+    pub location: Option<String>,
+    /// The traces of runs that the ledger lacks.
+    pub gaps: Vec<RecordGap>,
 }
 
 /// The users that a project has used on a host.
@@ -53,8 +57,9 @@ pub struct DeploymentSummary {
 
 impl Ledger {
     pub(super) fn summary(&self, host: &mut Host, host_name: &str) -> Summary {
-        let commits =
-            self.runs.iter().filter_map(|past| Some((past.run.id.clone(), past.commit.clone()?)));
+        let commits = self.runs.iter().filter_map(|past| {
+            Some((past.run.id.clone(), Commit { content: None, ..past.commit.clone()? }))
+        });
         let deployments = self.deployments.iter().filter(|deployment| deployment.host == host_name);
         Summary {
             commits: commits.collect(),
@@ -99,7 +104,9 @@ impl Ledger {
                 .collect(),
             deployments,
             inventories: self.inventories(),
-            generations: self.runs.iter().flat_map(RecordedRun::generations).collect(),
+            generations: self.generations(),
+            gaps: gaps::find(),
+            location: ledger_location().filter(|_| uid == 0),
         }
     }
 
@@ -117,6 +124,13 @@ impl Ledger {
         }
         all
     }
+}
+
+/// Identifies the state directory on the running kernel. A clone may have kept everything on the disk,
+/// even the machine ID.
+fn ledger_location() -> Option<String> {
+    let directory = std::fs::metadata(store::state_file_path("")?).ok()?;
+    Some(format!("{} {} {}", run_lock::boot_id(), directory.dev(), directory.ino()))
 }
 
 /// Returns the users who have, or may have, records in their homes. An explicit state
@@ -167,4 +181,21 @@ fn has_network_homes() -> bool {
         fields.next().is_some_and(|path| Path::new(path).starts_with("/home"))
             && matches!(fields.next(), Some("autofs" | "nfs" | "nfs4" | "cifs"))
     })
+}
+
+/// The ledger data that `ReadLedger` does not return.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The commits of runs, by run ID.
+    pub commits: BTreeMap<String, Commit>,
+    /// The users that each project's tasks became.
+    pub users: BTreeMap<String, BTreeSet<String>>,
+    /// The IDs of the runs that were undos.
+    #[serde(default)]
+    pub undos: BTreeSet<String>,
+    /// This user's part of the machine's record.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub part: PartSummary,
 }

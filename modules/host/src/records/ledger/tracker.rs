@@ -1,10 +1,11 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
+use super::encoding::digest;
+use super::encoding::size_and_mtime;
 use super::environment_values::{EnvironmentValues, is_credential_variable};
 use super::ids::{named_id, part_id};
 use super::model::{
-    Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, TaskRecord, digest,
-    is_path_kind,
+    Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, TaskRecord, is_path_kind,
 };
 use super::parts::{FilePart, quoted};
 use super::policy;
@@ -24,7 +25,6 @@ use protocol::value::{Map, Value};
 use protocol::wire::Request;
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// Larger arguments are not recorded.
@@ -97,12 +97,6 @@ pub struct TrackedTask {
     /// True if the task uses an external module that a drift check can run again.
     is_repeatable: bool,
     findings: IndexMap<ResourceId, Finding>,
-}
-
-/// Returns a file's size and modification time, which change whenever it is written.
-pub(crate) fn size_and_mtime(path: &Path) -> Option<String> {
-    let stat = std::fs::symlink_metadata(path).ok().filter(std::fs::Metadata::is_file)?;
-    Some(format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec()))
 }
 
 impl Finding {
@@ -252,7 +246,7 @@ impl TrackedTask {
             || self.environment_values.occur_in(&Value::str(&part.label.1))
             || self.secrets.any_contains(&part.label.1);
         let name = if is_name_secret {
-            super::secret_names::MASK.to_owned()
+            super::encoding::MASK.to_owned()
         } else {
             quoted(&self.secrets.mask(&part.label.1))
         };

@@ -1,9 +1,10 @@
 //! Moves records between deployments. A task belongs to its playbook file and its inventory, so it
 //! follows renamed hosts and projects, and has one record however many playbooks import it.
 
-use super::model::{Deployment, Ledger, Origin, TaskRecord, TaskStatus, digest};
-use super::queries::RunReport;
-use super::source::RunScope;
+use super::encoding::digest;
+use super::model::{Deployment, Ledger, Origin, TaskRecord, TaskStatus};
+use super::report::RunReport;
+use super::scope::RunScope;
 use protocol::ledger::TaskOwner;
 use std::collections::{BTreeSet, HashSet};
 

@@ -5,22 +5,10 @@
 //! the recorded item that a running item lacks, the two cannot name the same resource.
 
 use super::loop_item::LoopItem;
+use super::model::Verdict;
 use super::model::{TaskRecord, TaskStatus};
 use super::skipped::{RecordedTask, Resemblance, Skip, SkipCounts, SkippedTasks, file_of};
-use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
-
-/// What has become of a recorded task. If the evidence differs, the later variant wins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Verdict {
-    /// It has left the playbook, so its resources are pruned.
-    Dropped,
-    /// Only the user can tell. Its resources stay, and count as work left.
-    Undecided,
-    /// It still exists, so its resources stay.
-    Skipped,
-}
 
 /// What a run has executed and skipped.
 pub(super) struct Evidence<'a> {

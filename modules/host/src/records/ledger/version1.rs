@@ -3,13 +3,15 @@
 
 mod modules;
 
+use super::encoding::digest;
+use super::encoding::size_and_mtime;
 use super::ids::named_id;
 use super::model::{
     Claim, Deployment, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin, RecordedContent,
-    RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus, VERSION, digest, is_path_kind,
+    RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus, VERSION, is_path_kind,
 };
-use super::prune::Orphan;
-use super::tracker::{Declaration, Finding, edit_id, size_and_mtime};
+use super::orphan::Orphan;
+use super::tracker::{Declaration, Finding, edit_id};
 use protocol::ledger::{self as v1, ExecutedTask, Resource, TaskMetadata, TaskOwner, UndoneTask};
 use protocol::messages::{RetainedResource, UndoRequest};
 use protocol::model::kind::Kind;

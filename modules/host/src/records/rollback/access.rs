@@ -383,6 +383,7 @@ pub fn resolve_pending_rollbacks() {
     else {
         return;
     };
+    super::abandoned::cancel_deletion(&timers_directory);
     for directory in
         fs::read_dir(&timers_directory).into_iter().flatten().flatten().map(|entry| entry.path())
     {
@@ -489,6 +490,7 @@ pub(crate) fn guarded_run_id() -> Option<String> {
 /// unless there is evidence that they have locked the host. Their rollback is then scheduled, and a
 /// new login can still cancel it.
 pub fn handle_lost_session() {
+    super::abandoned::schedule_deletion();
     let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);

@@ -115,6 +115,24 @@ impl Units<'_> {
         Ok(false)
     }
 
+    /// Like `is_crash_looping`, but also warns, and reports it as drift.
+    ///
+    /// # Errors
+    /// The unit's state cannot be read.
+    #[doc(hidden)]
+    pub fn report_crash_loop(&mut self, name: &str, unit: &Unit) -> Result<bool, ModuleError> {
+        if !self.is_crash_looping(name, unit)? {
+            return Ok(false);
+        }
+        self.host.warn(format!("{name} is crash-looping: see `journalctl -u {name}` on the host"));
+        // A drift check ignores mere events, such as a restart.
+        if self.host.is_drift_check() {
+            let change = Change::new(Action::Update, KIND, name);
+            self.host.record_change(change.field("state", "crash-looping", "started"));
+        }
+        Ok(true)
+    }
+
     /// Restarts a service that has failed, or that systemd has been restarting. The latter
     /// alternates between `active` and `activating`, so the change names a fixed state, on which a
     /// plan and its apply agree.

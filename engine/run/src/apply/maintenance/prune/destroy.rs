@@ -155,8 +155,7 @@ impl Run {
             }
         };
         let notifications = &Notifications::of(self);
-        let mut pruner =
-            HostPruner { run: self, options, host, notifications, warnings, kept: IndexMap::new() };
+        let mut pruner = HostPruner::new(self, options, host, notifications, warnings);
         pruner.remove_all(&ledgers).await;
         pruner.report_planned_removals();
         for (reason, labels) in &pruner.kept {

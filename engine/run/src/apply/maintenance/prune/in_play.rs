@@ -15,7 +15,6 @@ use crate::graph::{Step, StepKind};
 use futures::future::BoxFuture;
 use host::ledger::{Orphan, RunReport};
 use host::unstable::Stage;
-use indexmap::IndexMap;
 use language::locks::{lock, read};
 use protocol::model::kind::Kind;
 use protocol::model::resource::FilePartKind;
@@ -238,7 +237,19 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
     let has_any = ledgers.iter().flat_map(|ledger| &ledger.orphans).any(|orphan| orphan.is_created);
     run.pruning.with_host(host, |state| state.has_declared_everything = !has_any);
     if outlook.is_play_declared {
-        run.pruning.with_host(host, |state| state.finished_play = Some(outlook.stage.play.clone()));
+        let revocable = ledgers.iter().flat_map(|ledger| &ledger.orphans).filter(|orphan| {
+            orphan.is_access()
+                && orphan.stage().is_some_and(|stage| stage.play == outlook.stage.play)
+        });
+        let has_includes = outlook.later.iter().any(|step| step.is_include());
+        run.pruning.with_host(host, |state| {
+            state.finished_play = Some(outlook.stage.play.clone());
+            state.revocable.extend(
+                revocable.map(|orphan| {
+                    (orphan.id().clone(), orphan.retention.is_none() && !has_includes)
+                }),
+            );
+        });
     }
     let is_notified = |orphan: &Orphan| {
         // A handler may have been renamed along with its play.
@@ -283,8 +294,7 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
         let flush = outlook.in_play.iter().find(|step| matches!(step.kind, StepKind::Flush(_)));
         let (notifications, warnings) =
             (&Notifications::in_play(host, batch, flush), &GroupedWarnings::default());
-        let mut pruner =
-            HostPruner { run, options, host, notifications, warnings, kept: IndexMap::new() };
+        let mut pruner = HostPruner::new(run, options, host, notifications, warnings);
         pruner.remove_all(&ledgers).await;
         // A file that stays may break its handler, and the run would then end without saying why.
         if run.mode.is_apply() && ledgers.iter().flat_map(|ledger| &ledger.orphans).any(is_notified)

@@ -8,10 +8,11 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
 use crate::apply::run::redaction::Redactor;
-use host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
+use host::ledger::{Commit, Inspection, Orphan, Query, RunReport, TaskSummary};
 use indexmap::IndexSet;
 use language::diagnostic::{Kind, Result};
 use protocol::ledger::TaskOwner;
+use protocol::model::resource::ResourceId;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -21,6 +22,8 @@ pub(super) struct LedgerOrphans {
     pub(super) orphans: Vec<Orphan>,
     /// How many resources the project has in this ledger.
     pub(super) managed_count: usize,
+    /// True if the project still declares any access in this ledger.
+    pub(super) declares_access: bool,
     /// The commit of the last successful apply on the host.
     pub(super) last_commit: Option<Commit>,
     /// Masks the secrets in names.
@@ -32,8 +35,8 @@ pub(super) struct LedgerOrphans {
 }
 
 impl Run {
-    /// Returns a host's orphans. Returns none, with a warning, if the run was incomplete there or a
-    /// ledger cannot be read. The latter also fails the host.
+    /// Returns a host's orphans. If the run was incomplete there, they are only the access
+    /// whose play the host has finished. A ledger that cannot be read fails the host.
     pub(super) async fn find_orphans(
         &self,
         host: &str,
@@ -43,21 +46,37 @@ impl Run {
             warnings.add(host, "nothing is pruned, because no play selected the host".into());
             return Vec::new();
         }
-        let Some(report) = self.run_report(host) else { return Vec::new() };
-        if self.is_stopped() || report.run.hosts.iter().any(|host_run| !host_run.complete) {
-            let has_unknown_tasks = !self.mode.is_apply()
-                && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
-            let warning = if has_unknown_tasks {
+        let Some(mut report) = self.run_report(host) else { return Vec::new() };
+        let is_complete = !self.is_stopped() && report.run.hosts.iter().all(|run| run.complete);
+        let revocable = if is_complete { HashSet::new() } else { self.revocable_access(host) };
+        if !is_complete {
+            let (has_requested, skipped_count) = self
+                .pruning
+                .with_host(host, |state| (!state.requested.is_empty(), state.unknown_tasks));
+            let counts = self.progress.counts_of(host).filter(|_| !self.mode.is_apply());
+            let warning = if counts.is_some_and(|(counts, _)| counts.undecided > skipped_count) {
                 "some tasks are known only after apply, so the plan cannot show what is no longer declared"
-            } else if self.pruning.with_host(host, |state| state.removal_count > 0) {
+            } else if !revocable.is_empty() {
+                "only access is pruned, because the run did not complete every task"
+            } else if has_requested {
                 "nothing more is pruned, because the run did not complete every task"
             } else {
                 "nothing is pruned, because the run did not complete every task"
             };
             warnings.add(host, warning.into());
-            return Vec::new();
+            // A plan still needs the ledgers, to judge its earlier removals.
+            if revocable.is_empty() && (self.mode.is_apply() || !has_requested) {
+                return Vec::new();
+            }
+            report.run.hosts.iter_mut().for_each(|run| run.complete = true);
         }
-        self.orphans_in_ledgers(host, &report, warnings).await.unwrap_or_else(|error| {
+        let ledgers = self.orphans_in_ledgers(host, &report, warnings).await.map(|mut ledgers| {
+            for ledger in ledgers.iter_mut().filter(|_| !is_complete) {
+                ledger.orphans.retain(|orphan| revocable.contains(orphan.id()));
+            }
+            ledgers
+        });
+        ledgers.unwrap_or_else(|error| {
             let has_failed = error.kind == Kind::Failed;
             self.progress.remove_from_play(
                 host,
@@ -69,6 +88,44 @@ impl Run {
             warnings.add(host, format!("nothing is pruned: {}", error.summary));
             Vec::new()
         })
+    }
+
+    /// Returns the access to revoke on a host where the run was incomplete.
+    fn revocable_access(&self, host: &str) -> HashSet<ResourceId> {
+        let exit = self.progress.exit_reason(host);
+        if self.is_aborted() || matches!(exit, Some(HostExit::Unreachable | HostExit::Stale)) {
+            return HashSet::new();
+        }
+        let candidates = self.pruning.with_host(host, |state| {
+            let requested: HashSet<_> =
+                state.requested.iter().map(|(orphan, _)| orphan.id()).collect();
+            state.revocable.retain(|id, _| !requested.contains(id));
+            std::mem::take(&mut state.revocable)
+        });
+        // A plan has seen the tasks that this run has not reached.
+        let is_revocable = |(id, is_certain): &(ResourceId, bool)| {
+            *is_certain || self.is_approved_by_plan(host, id)
+        };
+        candidates.into_iter().filter(is_revocable).map(|(id, _)| id).collect()
+    }
+
+    /// Drops the orphans that `--prune-only` and `--prune-except` leave out. What was created along with
+    /// a resource, such as a user's home, follows that resource.
+    fn apply_selection(&self, orphans: &mut Vec<Orphan>) {
+        let selection = &self.options.prune_selection;
+        let primary = orphans.iter().filter(|orphan| !orphan.is_companion);
+        let selected_tasks: HashSet<TaskSummary> = primary
+            .filter(|orphan| selection.includes(orphan))
+            .map(|orphan| orphan.task.clone())
+            .collect();
+        let is_whole = selection.only.is_empty() && selection.except.is_empty();
+        orphans.retain(|orphan| {
+            if orphan.is_companion && !is_whole {
+                selected_tasks.contains(&orphan.task) && !selection.excludes(orphan)
+            } else {
+                selection.includes(orphan)
+            }
+        });
     }
 
     /// Returns the orphans (resources that are no longer declared) in each of a host's ledgers,
@@ -88,6 +145,14 @@ impl Run {
         let homes = operators.filter_map(|part| part.summary.part.home.clone());
         self.pruning.with_host(host, |state| state.operator_homes.extend(homes));
         self.take_over_renamed_host(host, &record.summaries().collect::<Vec<_>>());
+        // A destroy on a clone must not depend on its original, and keeps what that has applied.
+        if !self.is_destroy() {
+            for original in self.cloned_deployments(&record).await {
+                if self.options.project.as_ref() == Some(&original.project) {
+                    self.records.former_names.take_over(host, original);
+                }
+            }
+        }
         let ledgers = loop {
             // The record has revealed more about what the run is responsible for.
             *report.scope = self.scope_on(host);
@@ -123,9 +188,20 @@ impl Run {
             is_whole_success(run) && self.relation_to(&record, run) != Relation::Foreign
         });
         let mut results = Vec::new();
-        for (login, Inspection { mut orphans, managed_count, secrets, other_names, roles, .. }) in
-            ledgers
+        for (
+            login,
+            Inspection {
+                mut orphans,
+                managed_count,
+                declares_access,
+                secrets,
+                other_names,
+                roles,
+                ..
+            },
+        ) in ledgers
         {
+            self.apply_selection(&mut orphans);
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
                     let needed_indices: HashSet<usize> = self
@@ -158,6 +234,7 @@ impl Run {
                 login,
                 orphans,
                 managed_count,
+                declares_access,
                 redactor,
                 other_names,
                 roles,

@@ -6,11 +6,14 @@ use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::Query;
 use host::ledger::undo::{LedgerRun, StoredRun, UndoHistory};
-use host::unstable::{Generation, RecordKeys, Rollout};
+use host::unstable::{Generation, RecordKeys, Rollout, UnrecordedRun};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
 use protocol::ledger::TaskOwner;
 use std::collections::BTreeSet;
+
+/// A smaller difference between two clocks may be only the delay of the answer.
+const MAX_LATENCY_MICROSECONDS: i64 = 2_000_000;
 
 /// The records of all users on one host.
 pub(super) struct HostHistory {
@@ -27,6 +30,10 @@ pub(super) struct HostHistory {
     generations: Vec<(Generation, Relation)>,
     /// The IDs of the runs that changed this machine under a name that no host has now, with that name.
     stray_runs: BTreeSet<(String, String)>,
+    /// The runs that the host could not record.
+    unrecorded_runs: Vec<UnrecordedRun>,
+    /// How far the host's clock is ahead of the controller's, in microseconds.
+    clock_offset: i64,
 }
 
 impl Run {
@@ -43,9 +50,10 @@ impl Run {
         let foreign_ids: BTreeSet<String> = others.map(|(run, _)| run.id.clone()).collect();
         let owner = TaskOwner { project: project.clone(), host: record.recorded_name.clone() };
         let (query, scope) = (Query::UndoHistory(owner.clone()), self.scope_on(host));
-        let mut users = Vec::new();
+        let (mut users, mut clock_offset) = (Vec::new(), 0);
         for part in &record.parts {
             let mut history: UndoHistory = self.query_ledger(&part.login, &query).await?;
+            clock_offset = history.clock as i64 - host::unstable::clock() as i64;
             history.recorded.retain(|run| !foreign_ids.contains(&run.id));
             // A killed run is not in the ledger.
             history.stored.retain(|run| {
@@ -92,6 +100,11 @@ impl Run {
             .filter(|user| record.parts.iter().all(|part| part.user != **user))
             .cloned()
             .collect();
+        let gaps = record.summaries().flat_map(|summary| &summary.gaps);
+        let unrecorded_runs = gaps
+            .filter_map(|gap| gap.run.clone())
+            .filter(|run| run.id_and_project.as_ref().is_none_or(|(_, other)| *other == project))
+            .collect();
         let (host, recorded_name) = (record.host, record.recorded_name);
         Ok(HostHistory {
             host,
@@ -101,11 +114,65 @@ impl Run {
             missing_users,
             generations,
             stray_runs,
+            unrecorded_runs,
+            clock_offset: if clock_offset.abs() < MAX_LATENCY_MICROSECONDS {
+                0
+            } else {
+                clock_offset
+            },
         })
     }
 }
 
 impl HostHistory {
+    /// Returns the positions and IDs of the project's runs, in the order in which the host saw them.
+    pub(super) fn sequence(&self) -> Vec<(u64, &str)> {
+        let stored = self.runs_with_undo_data().map(|run| (run.position(), run.id.as_str()));
+        let ledger_only = self.ledger_only_runs().into_iter().map(|run| {
+            let recorded = self.generations.iter().find(|(recorded, _)| recorded.id == run.id);
+            // Earlier releases recorded whole seconds. Last is better than overlooked.
+            let number = recorded.map_or(u64::MAX, |(recorded, _)| recorded.number);
+            (
+                if number % 1_000_000 < 100 { number.saturating_add(999_000) } else { number },
+                run.id.as_str(),
+            )
+        });
+        let mut sequence: Vec<(u64, &str)> = stored.chain(ledger_only).collect();
+        sequence.sort_unstable();
+        let mut seen = BTreeSet::new();
+        sequence.retain(|(_, id)| seen.insert(*id));
+        sequence
+    }
+
+    /// Converts a position on this host to the controller's clock, in which hosts can be compared.
+    pub(super) fn to_controller_time(&self, position: u64) -> u64 {
+        position.saturating_add_signed(-self.clock_offset)
+    }
+
+    /// Returns true if the host's last run has left no undo data and no record.
+    pub(super) fn ends_with_unrecorded_run(&self) -> bool {
+        let sequence = self.sequence();
+        self.unrecorded_runs.iter().any(|run| {
+            let id = run.id_and_project.as_ref().map(|(id, _)| id.as_str());
+            sequence.iter().all(|(position, known)| *position < run.ended && Some(*known) != id)
+        })
+    }
+
+    /// Returns true if a run has done nothing here but repeat commands of the run before it, as a
+    /// scheduled apply does.
+    pub(super) fn only_repeats_commands<'a>(&'a self, previous: &'a str, id: &'a str) -> bool {
+        let parts = |id: &'a str| self.runs_with_undo_data().filter(move |run| run.id == id);
+        let earlier: BTreeSet<&String> =
+            parts(previous).flat_map(|run| &run.ends).flat_map(|end| &end.commands).collect();
+        parts(id).all(|run| {
+            !run.has_changes
+                && run.has_succeeded()
+                && run.ends.iter().all(|end| {
+                    !end.commands.is_empty() && end.commands.iter().all(|it| earlier.contains(it))
+                })
+        })
+    }
+
     /// Returns an apply of a playbook with shared plays that followed these runs and is not undone.
     pub(super) fn later_sibling(&self, runs: &[String]) -> Option<&Generation> {
         let last = self.generations.iter().rposition(|(run, _)| runs.contains(&run.id))?;
@@ -203,7 +270,7 @@ impl HostHistory {
     pub(super) fn ends_with_unfinished_undo(&self) -> bool {
         let significant =
             self.runs_with_undo_data().filter(|run| run.is_undo || run.is_significant());
-        significant.max_by_key(|run| run.started).is_some_and(StoredRun::is_unfinished_undo)
+        significant.max_by_key(|run| run.position()).is_some_and(StoredRun::is_unfinished_undo)
     }
 
     /// Returns what these runs have done without leaving undo data, each with the reason.

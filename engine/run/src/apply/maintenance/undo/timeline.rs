@@ -5,6 +5,7 @@ use super::histories::HostHistory;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::undo::UndoTarget;
+use host::unstable::number_from_time;
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
 use std::collections::{BTreeSet, HashMap};
@@ -12,8 +13,12 @@ use std::collections::{BTreeSet, HashMap};
 /// The merged records of all hosts about a run.
 #[derive(Default)]
 struct MergedRun<'a> {
-    /// In microseconds since 1970; 0 if the run is recorded only in ledgers.
-    started: u64,
+    /// Its position on each host.
+    positions: HashMap<&'a str, u64>,
+    /// The earliest of those, by the controller's clock.
+    started: Option<u64>,
+    /// The runs that directly precede it on any host.
+    predecessors: BTreeSet<&'a str>,
     is_undo: bool,
     is_unfinished_undo: bool,
     is_significant: bool,
@@ -28,6 +33,8 @@ struct MergedRun<'a> {
     failed_delegates: BTreeSet<&'a str>,
     /// The IDs of the runs that have resumed it.
     resumed_by: Vec<&'a str>,
+    /// The hosts and positions at which those runs ended.
+    resumptions: Vec<(&'a str, u64)>,
 }
 
 impl MergedRun<'_> {
@@ -42,12 +49,25 @@ impl MergedRun<'_> {
 fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, MergedRun<'a>> {
     let mut runs: IndexMap<&str, MergedRun<'_>> = IndexMap::new();
     for history in histories {
+        let (mut previous, mut repeats) = (None, BTreeSet::new());
+        for (position, id) in history.sequence() {
+            let run = runs.entry(id).or_default();
+            let time = history.to_controller_time(position);
+            run.started = Some(run.started.map_or(time, |started| started.min(time)));
+            run.positions.insert(&history.host, position);
+            run.predecessors.extend(previous);
+            if previous
+                .replace(id)
+                .is_some_and(|previous| history.only_repeats_commands(previous, id))
+            {
+                repeats.insert(id);
+            }
+        }
         for stored in history.runs_with_undo_data() {
             let run = runs.entry(&stored.id).or_default();
-            run.started = run.started.max(stored.started);
             run.is_undo |= stored.is_undo;
             run.is_unfinished_undo |= stored.is_unfinished_undo();
-            run.is_significant |= stored.is_significant();
+            run.is_significant |= stored.is_significant() && !repeats.contains(&*stored.id);
             run.is_legacy |= stored.host.is_none();
             let host = history.host.as_str();
             run.hosts.insert(host);
@@ -60,6 +80,11 @@ fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, Merge
                 run.failed_hosts.insert(host);
             }
             run.resumed_by.extend(stored.ends.iter().map(|end| end.run.as_str()));
+            let resumptions = stored.ends.iter().filter(|end| end.run != stored.id);
+            run.resumptions.extend(
+                resumptions
+                    .map(|end| (host, end.number.unwrap_or_else(|| number_from_time(&end.run)))),
+            );
         }
         for recorded in history.ledger_only_runs() {
             let run = runs.entry(&recorded.id).or_default();
@@ -67,12 +92,21 @@ fn merge_histories<'a>(histories: &[&'a HostHistory]) -> IndexMap<&'a str, Merge
             run.is_significant |= recorded.has_changed;
         }
     }
-    // A run ID starts with a timestamp in whole seconds. A run without a precise start time sorts
-    // last within its second, so that it is reported instead of overlooked.
-    runs.sort_by_cached_key(|id, run| {
-        (id.split('-').next().map(str::to_owned), run.started == 0, run.started)
-    });
-    runs
+    in_order(runs)
+}
+
+/// Sorts runs as their hosts saw them. Time decides only between runs that no host has ordered.
+fn in_order<'a>(mut runs: IndexMap<&'a str, MergedRun<'a>>) -> IndexMap<&'a str, MergedRun<'a>> {
+    runs.sort_by_cached_key(|id, run| (run.started, *id));
+    let mut sorted = IndexMap::new();
+    loop {
+        let is_next =
+            |run: &MergedRun<'_>| run.predecessors.iter().all(|id| sorted.contains_key(id));
+        // Concurrent runs may have reached two hosts in opposite orders.
+        let next = runs.values().position(is_next).unwrap_or(0);
+        let Some((id, run)) = runs.shift_remove_index(next) else { return sorted };
+        sorted.insert(id, run);
+    }
 }
 
 /// Returns the position of the last apply that has changed something, or has failed and not been
@@ -166,7 +200,10 @@ pub(super) fn has_succeeded_before(
 ) -> bool {
     let runs = merge_histories(&histories.iter().collect::<Vec<_>>());
     selected.last().and_then(|id| runs.get(id.as_str())).is_some_and(|run| {
-        !run.is_undo && run.failed_hosts.is_empty() && (1..time).contains(&run.started)
+        !run.is_undo
+            && run.failed_hosts.is_empty()
+            && !run.hosts.is_empty()
+            && run.started < Some(time)
     })
 }
 
@@ -259,6 +296,15 @@ pub(super) fn select_runs(
         UndoTarget::Runs(runs) => Ok(runs.clone()),
         UndoTarget::LastApply if !unread_hosts.is_empty() => Err(unread_errors()),
         UndoTarget::LastApply => {
+            if let Some(history) = histories.iter().find(|host| host.ends_with_unrecorded_run()) {
+                let summary = format!("the last apply on {} could not be recorded", history.host);
+                let error =
+                    Diagnostic::input(summary).note("it cannot be undone; nothing was changed");
+                return Err(vec![
+                    error
+                        .hint("apply the previous commit; to revert earlier runs, pass `--to RUN`"),
+                ]);
+            }
             let Some(last) = last_apply(&runs) else {
                 let mut error = Diagnostic::input(format!(
                     "no apply of the project `{project}` has changed these hosts"
@@ -305,10 +351,10 @@ fn require_no_later_resumption(
     last: usize,
 ) -> Result<(), Vec<Diagnostic>> {
     let Some((last_id, last_run)) = runs.get_index(last) else { return Ok(()) };
-    let is_later = |id: &&str| id.split('-').next() > last_id.split('-').next();
-    let resumed = runs.iter().take(last).find(|(_, run)| {
-        run.resumed_by.iter().any(is_later) && !run.hosts.is_disjoint(&last_run.hosts)
-    });
+    let is_later = |(host, end): &(&str, u64)| {
+        last_run.positions.get(host).is_some_and(|position| end > position)
+    };
+    let resumed = runs.iter().take(last).find(|(_, run)| run.resumptions.iter().any(is_later));
     let Some((id, _)) = resumed else { return Ok(()) };
     let error = Diagnostic::input(format!("the run {id} was resumed after the run {last_id}"))
         .note("neither can be undone alone; nothing was changed");

@@ -1,8 +1,12 @@
 //! Finds the git commit that a run starts from, and whether the work tree is dirty.
 
+mod rewritten;
+
 use host::ledger::Commit;
+use host::unstable::CommitContent;
 use language::files::{inputs, project};
 use language::locks::lock;
+use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -17,6 +21,9 @@ pub struct CommitLookup {
     root: PathBuf,
     status: Mutex<Option<JoinHandle<Option<Status>>>>,
     commit: OnceLock<Option<Commit>>,
+    content: OnceLock<Option<Box<CommitContent>>>,
+    /// The results of `lacks`, by commit ID.
+    lacked: Mutex<HashMap<String, bool>>,
 }
 
 struct Status {
@@ -39,18 +46,33 @@ impl CommitLookup {
             id: Some(id),
             root: root.clone(),
             status: Mutex::new(Some(std::thread::spawn(move || git_status(&root)))),
-            commit: OnceLock::new(),
+            ..CommitLookup::default()
         }
     }
 
-    /// Returns true if the checkout is known to lack this commit. A shallow clone cannot tell.
+    /// Returns true if the checkout is known to lack this commit's changes. A shallow clone cannot tell.
     pub(crate) fn lacks(&self, commit: &Commit) -> bool {
         let Some(head) = self.id.as_deref().filter(|head| **head != commit.id) else {
             return false;
         };
-        is_ancestor(&self.root, &commit.id, head) != Some(true)
-            && git(&self.root, &["rev-parse", "--is-shallow-repository"])
-                .is_some_and(|output| output.stdout.trim_ascii() == b"false")
+        *lock(&self.lacked).entry(commit.id.clone()).or_insert_with(|| {
+            is_ancestor(&self.root, &commit.id, head) != Some(true)
+                && git(&self.root, &["rev-parse", "--is-shallow-repository"])
+                    .is_some_and(|output| output.stdout.trim_ascii() == b"false")
+                && !rewritten::has_copy_of(&self.root, head, commit)
+        })
+    }
+
+    pub(crate) fn is_in_repository(&self) -> bool {
+        self.id.is_some()
+    }
+
+    /// Like `get`, with what identifies the commit in a clone that has only a rewritten copy.
+    pub(crate) fn with_content(&self) -> Option<Commit> {
+        let mut commit = self.get()?;
+        let describe = || rewritten::describe(&self.root, &commit.id).map(Box::new);
+        commit.content = self.content.get_or_init(describe).clone();
+        Some(commit)
     }
 
     /// Returns the commit. An untracked file makes the work tree dirty only if the run has read it,

@@ -9,6 +9,7 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
 use host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
+use host::unstable::Generation;
 use indexmap::IndexSet;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
@@ -16,7 +17,7 @@ use plan::UndeclaredResources;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::wire::Completion;
-use remote::unstable::{SentRequest, take_task_owners};
+use remote::unstable::{SentRequest, last_runs, take_task_owners};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Mutex;
 
@@ -34,6 +35,9 @@ pub(crate) struct FormerNames {
     rename_warnings: GroupedWarnings,
     /// The commits of the project's last runs on the hosts.
     last_commits: Mutex<Vec<Commit>>,
+    /// The hosts and the commit IDs that the checkout has been compared with.
+    checked_hosts: Mutex<HashSet<String>>,
+    compared_commits: Mutex<HashSet<String>>,
     pub(super) cache: RenameCache,
 }
 
@@ -99,7 +103,8 @@ impl Run {
                 self.record_inspections(&host, &ledger_inspections, self.mode.is_apply()).await;
             }
             self.records.former_names.rename_warnings.emit(self);
-            self.warn_if_checkout_is_outdated();
+            let commits = lock(&self.records.former_names.last_commits).clone();
+            commits.iter().for_each(|commit| self.warn_if_checkout_lacks(commit));
         })
     }
 
@@ -132,8 +137,29 @@ impl Run {
         }
     }
 
-    fn warn_if_checkout_is_outdated(&self) {
-        for commit in self.last_commits().iter().filter(|commit| self.commit.lacks(commit)) {
+    /// Compares the checkout with a host's last run, as soon as the host has answered a request.
+    pub(crate) async fn check_checkout_early(&self, host: &str) {
+        let state = &self.records.former_names;
+        if !self.commit.is_in_repository() || !lock(&state.checked_hosts).insert(host.to_owned()) {
+            return;
+        }
+        for runs in last_runs(&self.remotes, host).await {
+            // The end of the run compares them again.
+            let runs: Vec<Generation> = runs.decode().unwrap_or_default();
+            let own = runs.iter().find(|run| {
+                Some(&run.project) == self.options.project.as_ref()
+                    && run.host == host
+                    && run.inventory == *self.inventory_id()
+            });
+            own.iter()
+                .flat_map(|run| &run.commit)
+                .for_each(|last| self.warn_if_checkout_lacks(last));
+        }
+    }
+
+    fn warn_if_checkout_lacks(&self, commit: &Commit) {
+        let is_new = lock(&self.records.former_names.compared_commits).insert(commit.id.clone());
+        if is_new && self.commit.lacks(commit) {
             let warning = Diagnostic::input(format!(
                 "this checkout is older than the last apply, or on another branch: it lacks commit {commit}"
             ));
@@ -153,7 +179,9 @@ impl Run {
     /// Returns the distinct commits that the project was last applied from.
     pub fn last_commits(&self) -> Vec<Commit> {
         let mut commits = lock(&self.records.former_names.last_commits).clone();
+        commits.iter_mut().for_each(|commit| commit.content = None);
         commits.sort_by_key(ToString::to_string);
+        commits.dedup();
         commits
     }
 
@@ -260,6 +288,7 @@ impl Run {
         let is_undeclared = |orphan: &&Orphan| {
             orphan.is_created
                 && !orphan.is_companion
+                && !orphan.is_kept_directory()
                 && orphan.retention.as_ref().is_none_or(|retention| retention.is_permanent)
         };
         let orphans: Vec<Orphan> = ledger_inspections

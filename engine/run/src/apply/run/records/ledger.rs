@@ -299,8 +299,9 @@ impl Run {
             .counts_of(host)
             .or_else(|| received.map(|_| (Counts::default(), None)))?;
         let received = received.unwrap_or(0);
-        let incomplete_count =
-            counts.failed + counts.unreachable + counts.undecided + counts.rescued;
+        let undecided =
+            counts.undecided - self.pruning.with_host(host, |state| state.unknown_tasks);
+        let incomplete_count = counts.failed + counts.unreachable + undecided + counts.rescued;
         let complete = self.options.is_whole_project
             && (self.is_destroy() || self.records.ledger_usage.has_play(host))
             && !self.records.partial_plays.has_unknown_tasks()
@@ -331,7 +332,7 @@ impl Run {
     /// Sends a host's agents what they need to record the run.
     async fn send_report(&self, host: &str, is_complete: bool) {
         let Some(mut report) = self.run_report(host) else { return };
-        report.commit = self.commit.get();
+        report.commit = self.commit.with_content();
         report.is_interrupted |= self.progress.exit_reason(host) == Some(HostExit::Stale);
         report.scope.is_complete_everywhere = is_complete && self.options.is_whole_project;
         report.scope.due_removals =

@@ -8,11 +8,13 @@ use host::unstable::ledger_query;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
+use protocol::change::{Action, Change};
 use protocol::hash_map::HashMap;
 use protocol::messages::PendingHandler;
 use protocol::wire::{Completion, Mode, Operation, Permission, Request};
 use remote::unstable::{SentRequest, run_request, send_to_running_agents};
 use serde::de::DeserializeOwned;
+use sha2::{Digest, Sha256};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Mutex;
 use transport::{Become, Connection, ConnectionKind};
@@ -38,6 +40,8 @@ struct HostUsage {
     irreversible: IndexSet<(String, String)>,
     /// The tasks that have run commands.
     commands: IndexSet<String>,
+    /// The digests of the commands among the irreversible changes, by task.
+    command_digests: HashMap<String, BTreeSet<String>>,
     /// The notifications that the running handler answers.
     current_notifications: Vec<PendingHandler>,
     unrepeatable_handlers: IndexSet<PendingHandler>,
@@ -101,6 +105,15 @@ impl LedgerUsage {
         lock(&self.0).entry(host.to_owned()).or_default().irreversible.insert((task, reason));
     }
 
+    /// Records which commands make a task irreversible. Their texts must be redacted.
+    pub(crate) fn record_command_lines(&self, host: &str, task: String, changes: &[Change]) {
+        let commands = changes.iter().filter(|change| change.action == Action::Run);
+        let digests = commands.map(|change| format!("{:.12x}", Sha256::digest(&change.name)));
+        let mut hosts = lock(&self.0);
+        let usage = hosts.entry(host.to_owned()).or_default();
+        usage.command_digests.entry(task).or_default().extend(digests);
+    }
+
     pub(crate) fn record_command(&self, host: &str, task: String) {
         lock(&self.0).entry(host.to_owned()).or_default().commands.insert(task);
     }
@@ -129,6 +142,9 @@ impl LedgerUsage {
         let Some(usage) = hosts.get(host) else { return };
         let listed: BTreeSet<&String> = usage.irreversible.iter().map(|(task, _)| task).collect();
         report.irreversible = usage.irreversible.iter().cloned().collect();
+        if listed.iter().all(|task| usage.command_digests.contains_key(*task)) {
+            report.scope.commands = usage.command_digests.values().flatten().cloned().collect();
+        }
         report.scope.unrepeatable_handlers = usage.unrepeatable_handlers.iter().cloned().collect();
         report.unreported =
             usage.commands.iter().filter(|task| !listed.contains(task)).cloned().collect();

@@ -1,6 +1,6 @@
 //! Finds the installed package that needs an account or a path.
 
-use crate::records::ledger::tracker::size_and_mtime;
+use crate::records::ledger::encoding::size_and_mtime;
 use crate::{Command, Host};
 use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;

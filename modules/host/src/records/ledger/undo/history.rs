@@ -1,6 +1,7 @@
 //! Follows resources back through the logs of the runs to revert.
 
 use super::home_owners::HomeOwners;
+use super::model::Group;
 use super::model::{
     CONTENT_FIELD, ContentOrigin, Fields, OVER_LIMIT_REASON, Record, State, UnrecordedPath, fields,
 };
@@ -10,7 +11,6 @@ use crate::calls::io_error_message;
 use indexmap::{IndexMap, IndexSet};
 use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
-use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::path::PathBuf;
 
@@ -37,17 +37,6 @@ pub(super) struct History {
     pub(super) home_owners: HomeOwners,
     /// The indexes of the resources that notify no handler, since a task last restarted a service.
     awaiting_restart: Vec<usize>,
-}
-
-/// Files that are restored together or not at all.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(super) enum Group {
-    /// Their tasks notify this handler.
-    Handler(String),
-    /// Their tasks notify nothing, and precede a task that restarts this service.
-    Restart(String),
-    /// Certificates and private keys with this base name or directory.
-    KeyPair(String),
 }
 
 #[derive(Default)]

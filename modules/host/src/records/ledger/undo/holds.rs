@@ -3,7 +3,7 @@
 //! Each user's agent assesses its own resources. The controller combines the assessments, because a
 //! certificate and its key, or a file and its copy, may have been written by different users.
 
-use super::history::Group;
+use super::model::Group;
 use super::resource::Resource;
 use crate::records::ledger::removal_check::LAST_COPY_REASON;
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,8 @@ pub struct Assessment {
 pub(super) struct Item {
     /// Why it must not be reverted, whatever happens to the others.
     pub(super) objection: Option<String>,
+    /// True if it stays because reverting it may give revoked access back.
+    pub(super) keeps_revocation: bool,
     /// True if it is not in a state that this user's runs produced.
     pub(super) is_changed_since: bool,
     /// True if only some of its changes can be reverted.
@@ -77,12 +79,17 @@ impl Holds {
         let items: Vec<_> = assessments.iter().flat_map(|assessment| &assessment.items).collect();
         let is_partial = assessments.iter().any(|assessment| assessment.has_missing_data)
             || items.iter().any(|(_, item)| item.is_partial);
-        Holds { held: Graph::new(&items).propagate(), is_partial }
+        let is_partial = is_partial || !Graph::new(&items).propagate().is_empty();
+        let mut graph = Graph::new(&items);
+        let revocations = items.iter().filter(|(_, item)| item.keeps_revocation);
+        let reason = "it may give revoked access back; to review that, run `engine undo`";
+        graph.roots.extend(revocations.map(|(resource, _)| (resource, reason.to_owned())));
+        Holds { held: graph.propagate(), is_partial }
     }
 
-    /// Returns true if a recorded resource does not return to its previous state.
+    /// Returns true if a recorded resource cannot return to its previous state.
     pub fn is_partial(&self) -> bool {
-        self.is_partial || !self.held.is_empty()
+        self.is_partial
     }
 
     /// Returns the label of each held resource, and the reason.

@@ -4,6 +4,7 @@ use super::holds::{Assessment, Holds};
 use super::resource::Resource;
 use super::rollout::{Rollout, ServiceHealth, ServiceId};
 use crate::records::ledger::journal::encryption::RecordKeys;
+use crate::records::ledger::run_numbers::number_from_time;
 use protocol::ledger::TaskOwner;
 use protocol::messages::PendingHandler;
 use protocol::protection::Protection;
@@ -123,6 +124,10 @@ pub struct StoredRun {
     pub id: String,
     /// Its start in microseconds since 1970, by the controller's clock.
     pub started: u64,
+    /// The number that the host gave it when it started. Earlier releases omit this.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub number: Option<u64>,
     /// True if the run was an undo.
     pub is_undo: bool,
     /// True if the agent has recorded changes.
@@ -155,6 +160,14 @@ pub struct StoredRun {
 }
 
 impl StoredRun {
+    /// Returns its position among the host's runs. A run with only a time in whole seconds is last
+    /// within its second, so that it is reported instead of overlooked.
+    #[doc(hidden)]
+    pub fn position(&self) -> u64 {
+        let started = Some(self.started).filter(|started| *started > 0);
+        self.number.or(started).unwrap_or_else(|| number_from_time(&self.id) + 999_999)
+    }
+
     /// Returns true if the run did anything that a user would want to undo. Changes hidden by
     /// `changed_when: false` alone do not count.
     pub fn is_significant(&self) -> bool {
@@ -200,6 +213,14 @@ pub struct RunEnd {
     pub handlers: Vec<PendingHandler>,
     /// The users that its tasks became.
     pub users: BTreeSet<String>,
+    /// The number that the host gave this end. Earlier releases omit it.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub number: Option<u64>,
+    /// The digests of the commands behind `irreversible`, if commands are all that it lists.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub commands: BTreeSet<String>,
 }
 
 /// What one user's agent has recorded about a project's runs on a host.
@@ -216,6 +237,10 @@ pub struct UndoHistory {
     pub users: BTreeSet<String>,
     /// True if root has undo data too, which this user cannot read.
     pub root_has_data: bool,
+    /// The host's time, in the unit of run numbers.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub clock: u64,
 }
 
 /// A run in the ledger.
@@ -289,6 +314,8 @@ pub struct StepContext {
     pub(super) held: HashSet<Resource>,
     /// True once it is too late to remove a new account that has the ID of a former one.
     pub(super) keeps_id_holders: bool,
+    /// True if access that the runs have revoked must stay revoked.
+    pub(super) keeps_revocations: bool,
     /// For `FindOwners`: what any user would remove.
     pub(super) removals: Vec<Resource>,
 }
@@ -303,8 +330,14 @@ impl StepContext {
             backup_bytes,
             held: HashSet::new(),
             keeps_id_holders: false,
+            keeps_revocations: false,
             removals: Vec::new(),
         }
+    }
+
+    /// Makes assessments hold whatever would give revoked access back.
+    pub fn keep_revocations(&mut self) {
+        self.keeps_revocations = true;
     }
 
     /// Sets the resources that `FindOwners` checks.

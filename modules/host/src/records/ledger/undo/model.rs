@@ -94,3 +94,14 @@ pub(super) fn fields<const N: usize>(pairs: [(&str, String); N]) -> Fields {
 pub(super) fn field<'a>(fields: &'a Fields, name: &str) -> &'a str {
     fields.get(name).map_or("", String::as_str)
 }
+
+/// Files that are restored together or not at all.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) enum Group {
+    /// Their tasks notify this handler.
+    Handler(String),
+    /// Their tasks notify nothing, and precede a task that restarts this service.
+    Restart(String),
+    /// Certificates and private keys with this base name or directory.
+    KeyPair(String),
+}

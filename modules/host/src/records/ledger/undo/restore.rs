@@ -4,6 +4,7 @@ mod accounts;
 mod assess;
 mod firewall;
 mod other_owners;
+mod owner_changes;
 mod packages;
 mod paths;
 mod reused_trees;
@@ -11,7 +12,6 @@ mod services;
 mod settings;
 
 use super::history::{History, ResourceHistory, RestoreTarget};
-use super::home_owners::HomeOwners;
 use super::messages::{StepAnswer, StepRequest, UndoStep};
 use super::model::{CONTENT_FIELD, Fields, State, field};
 use super::observe::{ObserveOptions, observe};
@@ -76,7 +76,7 @@ impl<'a> PreparedUndoStep<'a> {
         request: StepRequest,
     ) -> PreparedUndoStep<'a> {
         let mut history = History::read(&request.owner, &request.runs);
-        history.set_home_owners(HomeOwners::find(host, &history));
+        history.set_home_owners(owner_changes::find_home_owners(host, &history));
         // No step can change a resource that is not in its history.
         history.resources.retain(|resource, _| !request.context.held.contains(resource));
         let packages = PackagePlan::for_step(host, modules, &history, &request);

@@ -2,7 +2,7 @@
 
 use super::messages::StoredRun;
 use super::model::Record;
-use crate::records::ledger::model::digest;
+use crate::records::ledger::encoding::digest;
 use crate::records::secret_files::original_of_backup;
 use std::collections::{BTreeSet, HashSet};
 

@@ -7,9 +7,10 @@ use super::resource::Resource;
 use super::retention::{self, Fate};
 use super::secrecy::KnownSecrets;
 use crate::calls::io_error_message;
+use crate::records::ledger::encoding::digest as short_digest;
 use crate::records::ledger::journal::encryption::RecordKeys;
-use crate::records::ledger::model::digest as short_digest;
-use crate::records::ledger::queries::RunReport;
+use crate::records::ledger::report::RunReport;
+use crate::records::ledger::run_numbers;
 use crate::records::ledger::source::may_be_same_inventory;
 use crate::state_files::store;
 use formats::digest;
@@ -85,6 +86,7 @@ fn update_run_metadata(
         if run.id.is_empty() {
             (run.version, run.id) = (VERSION, recording.run.clone());
             (run.started, run.is_undo) = (recording.started, recording.is_undo);
+            run.number = Some(next_number(&recording.owner));
             run.inventory.clone_from(&recording.inventory);
             run.host = Some(recording.owner.host.clone());
         }
@@ -94,6 +96,12 @@ fn update_run_metadata(
         change(run);
     };
     store::edit_volatile(&directory.join(METADATA_FILE), update, |_| false)
+}
+
+fn next_number(owner: &TaskOwner) -> u64 {
+    // An unreadable store is reported when the run ends.
+    let runs = stored_runs(owner).unwrap_or_default();
+    run_numbers::next(runs.iter().filter_map(|run| run.number))
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> String {
@@ -131,7 +139,7 @@ pub(in crate::records::ledger) fn stored_runs(owner: &TaskOwner) -> Result<Vec<S
             return Err(format!("{} cannot be read: {reason}", directory.display()));
         }
     };
-    runs.sort_by_key(|run| run.started);
+    runs.sort_by_key(StoredRun::position);
     Ok(runs)
 }
 
@@ -183,6 +191,8 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
         omits_tasks: report.scope.omits_tasks,
         delegates: report.scope.delegates.clone(),
         handlers: report.scope.unrepeatable_handlers.clone(),
+        number: Some(run_numbers::clock()),
+        commands: report.scope.commands.clone(),
     };
     let log = fs::read(directory.join(LOG_FILE)).ok();
     update_run_metadata(&directory, recording, |run| {

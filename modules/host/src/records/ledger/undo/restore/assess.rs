@@ -1,14 +1,17 @@
 //! Finds out what reverting each resource would do, without changing anything.
 
 use super::{Obstacle, Restorer, reused_trees};
-use crate::records::ledger::model::{Ledger, to_path};
+use crate::records::ledger::access::is_grant_list;
+use crate::records::ledger::encoding::to_path;
+use crate::records::ledger::model::Ledger;
 use crate::records::ledger::named_paths::PathScanner;
 use crate::records::ledger::owners::OtherOwners;
 use crate::records::ledger::removal_check::{is_last_copy, needed_by, package_that_needs};
 use crate::records::ledger::storage;
 
-use crate::records::ledger::undo::history::{Group, History, ResourceHistory};
+use crate::records::ledger::undo::history::{History, ResourceHistory};
 use crate::records::ledger::undo::holds::{Assessment, DiscardedContent, Item, LostContent};
+use crate::records::ledger::undo::model::Group;
 use crate::records::ledger::undo::model::{CONTENT_FIELD, CopySource, Fields, State, field};
 use crate::records::ledger::undo::observe::MAX_FILE_BYTES;
 use crate::records::ledger::undo::resource::Resource;
@@ -135,6 +138,37 @@ fn content_of(state: &State) -> Option<&String> {
     state.as_ref()?.get(CONTENT_FIELD)
 }
 
+/// Returns true if an account would return, rejoin a group, or get back a way to log in.
+fn may_regain_login(current: &State, wanted: &Fields) -> bool {
+    let Some(current) = current else { return true };
+    let groups: HashSet<&str> = field(current, "groups").split(',').collect();
+    let differs = |name: &&str| wanted.get(*name).is_some_and(|old| old != field(current, name));
+    field(wanted, "groups").split_terminator(',').any(|group| !groups.contains(group))
+        || ["group", "shell", "locked", "expires", CONTENT_FIELD].iter().any(differs)
+}
+
+/// Returns true if a file's `previous` content has a key or a sudo rule that the file now lacks.
+fn may_regain_grants(path: &Path, previous: &[u8]) -> bool {
+    let previous = String::from_utf8_lossy(previous);
+    // A file that is missing or unreadable has no line that is known to remain.
+    let current = std::fs::read_to_string(path).unwrap_or_default();
+    let current: HashSet<&str> = current.lines().map(str::trim).collect();
+    let is_lost =
+        |line: &&str| !line.is_empty() && !line.starts_with("# ") && !current.contains(line);
+    let mut lost = previous.lines().map(str::trim).filter(is_lost);
+    // `authorized_key` can manage a file of any name.
+    let is_key = |line: &str| {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        words.windows(2).any(|pair| is_key_type(pair[0]) && pair[1].starts_with("AAAA"))
+    };
+    if is_grant_list(path) { lost.next().is_some() } else { lost.any(is_key) }
+}
+
+/// See "AUTHORIZED_KEYS FILE FORMAT" in sshd(8).
+fn is_key_type(word: &str) -> bool {
+    ["ssh-", "ecdsa-", "sk-"].iter().any(|prefix| word.starts_with(prefix))
+}
+
 impl<'a> Assessor<'a, '_> {
     /// Assesses anything but a path.
     fn assess_other(
@@ -172,6 +206,9 @@ impl<'a> Assessor<'a, '_> {
                 None => Ok(()),
             };
         };
+        item.keeps_revocation = self.restorer.request.context.keeps_revocations
+            && kind == Kind::User
+            && may_regain_login(&current, wanted);
         item.is_partial |= content_of(&current) != content_of(&target.state)
             && self.restorer.saved_content(wanted, changes).is_err();
         let id_field = if kind == Kind::User { "uid" } else { "gid" };
@@ -247,7 +284,14 @@ impl<'a> Assessor<'a, '_> {
                     let saved = self.restorer.saved_content(wanted, changes);
                     let saved = saved.inspect_err(|_| item.lost = Some(lost))?;
                     self.other_owners.check_overwrite(resource, &saved)?;
+                    item.keeps_revocation = self.restorer.request.context.keeps_revocations
+                        && may_regain_grants(&path, &saved);
                 }
+                item.keeps_revocation |= self.restorer.request.context.keeps_revocations
+                    && is_grant_list(&path)
+                    && wanted.get("target").is_some_and(|target| {
+                        current.as_ref().and_then(|state| state.get("target")) != Some(target)
+                    });
                 if !is_on_mount && !self.restorer.has_real_parent(&path)? {
                     let parent = Resource::of_path(path.parent().unwrap_or(&path));
                     if !history.resources.contains_key(&parent)

@@ -4,7 +4,7 @@ use super::{Obstacle, RestoreResult, Restorer, require_fully_restored};
 use crate::files::metadata::xattrs::{self, ACCESS_ACL};
 use crate::files::private_text::{TextSource, is_private_mode};
 use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, display_path};
-use crate::records::ledger::model::to_path;
+use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::storage;
 use crate::records::ledger::undo::history::{ResourceHistory, RestoreTarget};
 use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, State, field};

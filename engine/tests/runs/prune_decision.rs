@@ -1,0 +1,104 @@
+//! A prune is decided once, before the first change.
+
+use crate::support::project::Project;
+use crate::support::team::{PRUNE, Team};
+
+fn with_files(count: usize, setting: &str) -> String {
+    format!(
+        "- hosts: localhost\n  gather_facts: false\n  tasks:
+    - copy: {{dest: setting, content: {setting}}}
+    - copy: {{dest: 'file-{{{{ item }}}}', content: x}}\n      loop: {:?}
+    - meta: flush_handlers
+    - file: {{path: 'directory-{{{{ item }}}}', state: directory}}\n      loop: {0:?}",
+        Vec::from_iter(0..count)
+    )
+}
+
+#[test]
+fn a_refusal_changes_nothing_and_its_hint_works() {
+    let project = Project::new(&[("site.yaml", &with_files(7, "old"))]);
+    project.run(0, "apply --yes site.yaml");
+    project.write("site.yaml", with_files(1, "new"));
+    let refusal = project.run(3, "apply --yes site.yaml --prune");
+    assert!(refusal.contains("--prune-max 12"), "{refusal}");
+    assert!(project.lines("setting") == ["old"] && project.path("file-6").exists());
+    project.run(0, "apply --yes site.yaml --prune --prune-max 12");
+    assert!(!project.path("file-6").exists() && !project.path("directory-6").exists());
+}
+
+#[test]
+fn a_task_that_is_known_only_after_apply_hides_no_other_removal() {
+    let tasks = "
+    - {command: echo a, register: name}
+    - {name: Write the result, copy: {dest: 'result-{{ name.stdout }}', content: x}}";
+    let project = Project::with_tasks(&format!(
+        "{tasks}\n    - {{name: Old, file: {{path: old, state: directory}}}}"
+    ));
+    project.run(0, "apply --yes site.yaml");
+    project
+        .write("site.yaml", format!("- hosts: localhost\n  gather_facts: false\n  tasks:{tasks}"));
+    project.run(0, "plan site.yaml --prune --out plan.json");
+    project.run(0, "apply --yes plan.json");
+    assert!(project.path("result-a").exists() && !project.path("old").exists());
+}
+
+#[test]
+fn a_tree_is_one_removal_and_a_kept_directory_is_reported_once() {
+    let team = Team::new();
+    team.commit("1", &["ann"]);
+    team.run(0, PRUNE);
+    team.write("hosts/web1/releases/1/cache", "");
+    team.commit("2", &["ann"]);
+    assert!(team.run(0, PRUNE).contains("it contains cache"));
+    assert!(!team.path("hosts/web1/releases/1/file-1").exists());
+    assert!(!team.path("hosts/web2/releases/1").exists());
+    for command in [PRUNE, "plan"] {
+        let output = team.run(0, command);
+        assert!(!output.contains("releases/1"), "{output}");
+    }
+}
+
+#[test]
+fn a_selection_keeps_old_releases_while_a_key_goes() {
+    for selection in ["--prune-only=SSH\t*", "--prune-except=*\t*/releases/*"] {
+        let team = Team::new();
+        team.commit("1", &["ann", "bob"]);
+        team.run(0, PRUNE);
+        team.commit("2", &["ann"]);
+        team.run(0, &format!("plan --prune {selection} --out .state/plan.json"));
+        team.run(0, "apply --yes .state/plan.json");
+        assert_eq!(team.people_on("web1"), ["ann"]);
+        assert!(team.path("hosts/web1/releases/1/file-1").exists(), "{selection}");
+        team.run(0, "drift");
+    }
+}
+
+#[test]
+fn a_squashed_commit_is_recognised_without_its_original() {
+    let team = Team::new();
+    team.commit("1", &["ann", "bob"]);
+    team.git("checkout -q -b topic");
+    team.commit("2", &["ann", "bob"]);
+    team.commit("3", &["ann", "bob"]);
+    team.run(0, PRUNE);
+    team.git("checkout -q main");
+    team.write("README", "moves main on");
+    team.commit("1", &["ann", "bob"]);
+    team.squash_topic();
+    team.commit("3", &["ann"]);
+    let output = team.run(0, PRUNE);
+    assert!(!output.contains("lacks") && team.people_on("db") == ["ann"], "{output}");
+}
+
+#[test]
+fn an_outdated_checkout_is_pointed_out_first() {
+    let team = Team::new();
+    team.commit("1", &["ann"]);
+    team.commit("2", &["ann", "bob"]);
+    team.run(0, PRUNE);
+    team.git("checkout -q HEAD~1");
+    assert!(team.run(3, PRUNE).contains("lacks the last applied commit"));
+    assert_eq!(team.lines("hosts/web1/version"), ["2"]);
+    let output = team.run(0, "apply --yes");
+    assert!(output.find("lacks commit").unwrap() < output.find("Select it").unwrap(), "{output}");
+}
