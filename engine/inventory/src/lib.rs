@@ -570,6 +570,25 @@ impl PlaybookVars {
     }
 }
 
+impl Inventory {
+    /// Returns the variables in the `group_vars/` files that belong to no group, by the files' name.
+    /// Files that cannot be read are left out.
+    #[doc(hidden)]
+    pub fn unused_group_vars(&self, playbook_vars: &PlaybookVars) -> Vec<(String, Vars)> {
+        let is_unused = |name: &&String| !self.groups.contains_key(*name);
+        let mut unused = Vec::new();
+        for directories in &self.vars_dirs {
+            for name in directories.group_names().filter(is_unused) {
+                let vars = directories.read_group_vars(name, &mut Vec::new());
+                unused.extend(vars.ok().map(|vars| (name.clone(), vars)));
+            }
+        }
+        let beside_playbook = playbook_vars.groups.iter().filter(|(name, _)| is_unused(name));
+        unused.extend(beside_playbook.map(|(name, vars)| (name.clone(), Vars::clone(vars))));
+        unused
+    }
+}
+
 /// Returns the variables of the implicit localhost: the local connection and Python interpreter.
 fn implicit_localhost_vars() -> Vars {
     let mut vars =

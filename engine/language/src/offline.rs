@@ -14,7 +14,7 @@ mod recorder;
 mod variables;
 
 use crate::confinement;
-pub use assumptions::{assume_project_variables, assume_role, variables_directory};
+pub use assumptions::{assume_project_variables, assume_role, set_own_roles, variables_directory};
 pub use cause::{Cause, CauseKind};
 pub use checkout::{
     deployed_root, is_in_repository, is_private, locate_project_file, relocate, set_checkout,
@@ -23,7 +23,8 @@ pub use findings::{FileUse, Findings, Mistake, UnevaluatedTask};
 pub(crate) use ignore_rules::matches_wildcards;
 pub use recorder::{
     causes, findings, mistakes, record_file, record_handler, record_mistake, record_read,
-    record_task, record_unevaluated, record_variable_directory, tolerate, without_use,
+    record_task, record_unevaluated, record_unselected, record_variable, record_variable_directory,
+    record_warning, tolerate, without_use,
 };
 use std::sync::atomic::{AtomicBool, Ordering};
 pub use variables::{

@@ -328,14 +328,18 @@ impl Vault {
             return error.with_ansible_message("Attempting to decrypt but no vault secrets found.");
         }
         let error = Diagnostic::input("none of the vault passwords can decrypt this");
-        let ids: Vec<String> = self.passwords.iter().map(|s| format!("`{}`", s.id)).collect();
-        let error = match id.filter(|id| self.passwords.iter().all(|s| s.id != *id)) {
-            Some(id) => error.note(format!(
-                "it is encrypted for the vault id `{id}`, but no password was given for that id"
-            )),
-            None => error,
-        };
-        error.note(format!("tried {}", ids.join(", "))).hint(hint)
+        let tried: Vec<String> = self.passwords.iter().map(password::describe).collect();
+        let error = error.note(format!("tried {}", tried.join(", ")));
+        match id.filter(|id| self.passwords.iter().all(|s| s.id != *id)) {
+            Some(id) => error
+                .note(format!(
+                    "it is encrypted for the vault id `{id}`, but no password was given for that id"
+                ))
+                .hint(hint),
+            None => {
+                error.hint("correct the password, or add another with `--vault-password-file FILE`")
+            }
+        }
     }
 }
 

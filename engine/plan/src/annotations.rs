@@ -57,6 +57,10 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub causes: BTreeSet<Cause>,
+    /// The restarts that hit all hosts of a group at once.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub simultaneous_restarts: Vec<crate::restarts::SimultaneousRestart>,
     /// The texts that the plan replaces with placeholders.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) hidden: Vec<SealedTrace>,
@@ -70,6 +74,14 @@ pub struct Annotations {
     /// True if the changes are differences between two revisions, found without contacting hosts.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_diff: bool,
+    /// The hosts of a diff that stand for those of an inventory that was not read.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub placeholder_hosts: Vec<String>,
+    /// For a diff of roles without a project: the OS family of each made-up host.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub role_platforms: std::collections::BTreeMap<String, String>,
     /// The snapshot that a diff took its facts from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Snapshot>,

@@ -402,6 +402,17 @@ pub enum Notice {
     /// In a plan: the target of a removal is missing, but an earlier step may create it.
     #[doc(hidden)]
     PossibleRemoval { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
+    /// New lines from a running program, redacted but not escaped.
+    #[doc(hidden)]
+    Output { host: String, output: protocol::wire::OutputLines },
+}
+
+/// How much of the output of running programs an observer shows.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ShownOutput {
+    LatestLine,
+    AllLines,
 }
 
 /// Receives the events of a run, from all threads.
@@ -415,6 +426,12 @@ pub trait Observer: Send + Sync {
     /// Returns true if the observer needs the return values of tasks, not just changes and errors.
     fn is_curious(&self) -> bool {
         true
+    }
+
+    /// Returns how much of the output of running programs the observer needs, if any.
+    #[doc(hidden)]
+    fn shown_output(&self) -> Option<ShownOutput> {
+        None
     }
 }
 
@@ -433,5 +450,9 @@ impl Observer for Observers {
     /// Returns true if any observer needs the return values of tasks.
     fn is_curious(&self) -> bool {
         self.0.iter().any(|observer| observer.is_curious())
+    }
+
+    fn shown_output(&self) -> Option<ShownOutput> {
+        self.0.iter().filter_map(|observer| observer.shown_output()).max()
     }
 }

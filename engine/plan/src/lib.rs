@@ -20,6 +20,8 @@ mod hidden_metadata;
 pub mod hidden_values;
 mod loop_rows;
 mod record;
+#[doc(hidden)]
+pub mod restarts;
 pub mod review;
 pub mod rules;
 pub mod saved;
@@ -36,6 +38,7 @@ use fingerprint::Fingerprint;
 use indexmap::IndexMap;
 use protocol::change::{Action, PartialContent};
 use protocol::model::kind::Kind;
+use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use protocol::value::Value;
 pub use record::{Recorder, field_diff};
 use serde::{Deserialize, Serialize};
@@ -211,8 +214,16 @@ impl PlannedChange {
     }
 
     /// Returns the note "may need no change" if the plan cannot tell whether a file already has the
-    /// lines that the task ensures.
+    /// lines that the task ensures, and "if it exists" if the resource to remove or stop is missing
+    /// unless an earlier task creates it.
     pub fn uncertainty_note(&self) -> Option<&'static str> {
+        let turns_off = |field: &PlannedField| {
+            field.after == Value::Bool(false) || field.after.as_str() == Some("stopped")
+        };
+        let is_stop = Kind::of(&self.kind).is_service() && self.fields.iter().all(turns_off);
+        if self.brought_by.is_some() && (self.action == Action::Delete || is_stop) {
+            return Some("if it exists");
+        }
         let is_word_diff = |field: &PlannedField| {
             field.partial == Some(PartialContent::Lines)
                 && field.diff.is_none()
@@ -238,7 +249,8 @@ impl PlannedChange {
         // set apart hosts that make the same change.
         self.fields.iter().filter(move |field| {
             field.name != compare::ARGUMENTS_FIELD
-                && !Kind::of(&self.kind).is_informational(&field.name)
+                && !(Kind::of(&self.kind).is_informational(&field.name)
+                    && [FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD].contains(&field.name.as_str()))
                 && (field.name != "state" || !is_obvious_state(field))
         })
     }

@@ -3,6 +3,7 @@
 
 pub(crate) mod approvals;
 pub(super) mod later_packages;
+pub(super) mod output_receivers;
 pub(super) mod overlay_holders;
 mod reader;
 pub(super) mod undeclared;
@@ -64,6 +65,7 @@ pub struct HostLedger {
 pub(crate) struct Callbacks {
     pub(crate) later_packages: Arc<LaterPackages>,
     pub(crate) approvals: Arc<Approvals>,
+    pub(crate) output: Arc<output_receivers::OutputReceivers>,
 }
 
 /// A user on a host. Its state files outlive the agents that write them.

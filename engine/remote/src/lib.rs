@@ -214,6 +214,16 @@ impl Remotes {
         &self.shared.callbacks.later_packages
     }
 
+    /// Calls `receive` with the output of the programs that request `id` runs.
+    #[doc(hidden)]
+    pub fn receive_output(
+        &self,
+        id: u64,
+        receive: impl Fn(protocol::wire::OutputLines) + Send + Sync + 'static,
+    ) -> unstable::OutputReceiver {
+        self.shared.callbacks.output.register(id, Arc::new(receive))
+    }
+
     /// Makes the caller the approver for the changes of request `id`.
     pub fn register_approver(&self, id: u64) -> Approver {
         self.shared.callbacks.approvals.register(id)

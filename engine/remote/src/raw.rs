@@ -91,11 +91,11 @@ exit 1
         let refused = raw(Some("guess")).await.unwrap_err();
         assert_eq!(
             (refused.summary.as_str(), refused.ansible_message()),
-            ("wrong sudo password for `daemon` on web", "Incorrect sudo password")
+            ("wrong sudo password for the login user on web", "Incorrect sudo password")
         );
         assert_eq!(
             raw(None).await.unwrap_err().summary,
-            "sudo needs a password for `daemon` on web"
+            "sudo needs the password of the login user on web"
         );
     }
 

@@ -1,6 +1,7 @@
 //! Sends requests to agents. This is not part of the public API.
 
 use crate::Remotes;
+pub use crate::agent::output_receivers::OutputReceiver;
 pub use crate::agent::undeclared::TaskOwners;
 pub use crate::host::{SentRequest, removes_user};
 use language::diagnostic::Result;

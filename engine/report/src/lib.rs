@@ -13,6 +13,7 @@ pub mod live;
 pub mod minimal;
 pub mod plan;
 pub mod profile;
+mod program_output;
 pub mod resume_hint;
 mod similar_messages;
 pub mod tree;

@@ -4,12 +4,15 @@
 mod final_report;
 mod progress;
 mod result_grouper;
+mod warnings;
 
 use crate::plan::text::format_hosts;
 use indexmap::IndexSet;
 use indicatif::MultiProgress;
 use language::locks::lock;
-use plan::event::{Changed, Counts, Event, Observer, Status, TaskInfo, TaskResult};
+use plan::event::{
+    Changed, Counts, Event, Notice, Observer, ShownOutput, Status, TaskInfo, TaskResult,
+};
 use progress::Progress;
 use protocol::change::{Action, Change};
 use protocol::value::Value;
@@ -44,6 +47,7 @@ struct State {
     grouper: ResultGrouper,
     failures: Vec<final_report::Failure>,
     warnings: Vec<String>,
+    task_warnings: warnings::PendingWarnings,
     /// True while undeclared resources are being pruned; each one is then listed.
     is_pruning: bool,
     /// True if the changes of every task are listed.
@@ -74,6 +78,7 @@ impl ProgressDisplay {
             grouper: ResultGrouper::default(),
             failures: Vec::new(),
             warnings: Vec::new(),
+            task_warnings: Default::default(),
             is_pruning: false,
             lists_changes: false,
             already_shown_warnings: HashSet::new(),
@@ -163,9 +168,6 @@ impl ProgressDisplay {
     /// Records a task's result on a host, and prints its warnings and any result lines that are
     /// complete.
     fn on_task_done(&self, task: &Arc<TaskInfo>, host: &str, result: &Arc<TaskResult>) {
-        for warning in &result.warnings {
-            self.warn(&format!("{host}: {warning}"));
-        }
         let machines = lock(&self.state).changed_machines.remove(host).unwrap_or_default();
         let delegate =
             if result.status == Status::Ok && machines.iter().any(|machine| machine != host) {
@@ -175,7 +177,8 @@ impl ProgressDisplay {
             };
         let result_line = self.result_line(task, result, delegate);
         let mut state = lock(&self.state);
-        let State { progress, grouper, failures, .. } = &mut *state;
+        let State { progress, grouper, failures, task_warnings, .. } = &mut *state;
+        result.warnings.iter().for_each(|warning| task_warnings.add(task.id, host, warning));
         if result.is_failure() {
             failures.push((host.to_string(), task.clone(), result.clone()));
         }
@@ -186,7 +189,9 @@ impl ProgressDisplay {
             grouper.record_task_done(host, task.id, &task.name, grouped_line, result.is_failure());
         lines.extend(host_line.map(|result_line| result_line.render(host)));
         progress.finish_task(host, grouper);
+        let warnings = task_warnings.take(|task| grouper.is_finished(task));
         drop(state);
+        warnings.iter().for_each(|warning| self.warn(warning));
         self.print_lines(lines);
     }
 
@@ -340,7 +345,9 @@ impl ProgressDisplay {
         let mut state = lock(&self.state);
         let pending_lines = state.grouper.flush();
         state.progress.finish();
+        let warnings = state.task_warnings.take(|_| true);
         drop(state);
+        warnings.iter().for_each(|warning| self.warn(warning));
         self.print_lines(pending_lines);
     }
 
@@ -410,6 +417,22 @@ impl Observer for ProgressDisplay {
     /// Returns true if the return values of tasks are needed, which is only with `-v`.
     fn is_curious(&self) -> bool {
         self.verbosity > 0
+    }
+
+    fn shown_output(&self) -> Option<ShownOutput> {
+        Some(if self.verbosity > 0 { ShownOutput::AllLines } else { ShownOutput::LatestLine })
+    }
+
+    fn notice(&self, notice: &Notice) {
+        let Notice::Output { host, output } = notice else { return };
+        if let Some(line) = output.lines.iter().rfind(|line| !line.is_empty()) {
+            let State { progress, grouper, .. } = &mut *lock(&self.state);
+            progress.show_output(&escape::escape_single_line(host), line, grouper);
+        }
+        if self.verbosity > 0 {
+            let lines = crate::program_output::labelled_lines(&format!("    {host}"), output);
+            self.print_verbatim(lines.strip_suffix('\n').unwrap_or(&lines));
+        }
     }
 
     fn observe(&self, event: &Event) {

@@ -1,11 +1,15 @@
 //! Output in the style of ad hoc `ansible` commands: one line or one JSON result per host.
 
 use super::ansible::{diff, to_indented_json};
-use plan::event::{Changed, Event, Observer, Status, TaskInfo, TaskResult};
+use language::locks::lock;
+use plan::event::{Changed, Event, Notice, Observer, ShownOutput, Status, TaskInfo, TaskResult};
 use playbook::short_name;
 use protocol::value::{Map, Value};
+use std::collections::HashMap;
+use std::io::IsTerminal;
+use std::sync::Mutex;
 use terminal::escape::{escape_json, escape_multiline};
-use terminal::output::{eprint, print};
+use terminal::output::{eprint, print, streams_are_merged};
 use terminal::paint::Paint;
 
 #[doc(hidden)]
@@ -18,6 +22,9 @@ pub struct MinimalOutput {
     one_line: bool,
     diff: bool,
     diff_context: usize,
+    /// If set, programs are followed while they run. Holds the hosts that have printed lines, each
+    /// with true unless some were left out.
+    streamed: Option<Mutex<HashMap<String, bool>>>,
 }
 
 impl MinimalOutput {
@@ -28,12 +35,25 @@ impl MinimalOutput {
             one_line,
             diff,
             diff_context: plan::unified_diff::CONTEXT_LINES,
+            streamed: None,
         }
     }
 
     /// Sets the number of unchanged lines around each change in a diff.
     pub fn with_diff_context(self, diff_context: usize) -> MinimalOutput {
         MinimalOutput { diff_context, ..self }
+    }
+
+    /// Also prints the lines of slow programs to stderr while they run.
+    #[doc(hidden)]
+    pub fn with_live_output(self) -> MinimalOutput {
+        MinimalOutput { streamed: Some(Mutex::default()), ..self }
+    }
+
+    /// Returns true if the reader of a host's result has just seen all lines of its program.
+    fn has_shown_all_lines(&self, host: &str) -> bool {
+        let is_complete = self.streamed.as_ref().and_then(|hosts| lock(hosts).remove(host));
+        is_complete == Some(true) && std::io::stdout().is_terminal() && streams_are_merged()
     }
 
     /// Prints a host's result in the ad hoc format, after its diff if `--diff` is on.
@@ -71,6 +91,10 @@ impl MinimalOutput {
         let module = short_name(&task.module);
         let is_command = playbook::controller_actions::traits(module).starts_process
             && !map.contains_key("ansible_job_id");
+        if is_command && self.has_shown_all_lines(host) {
+            map.shift_remove("stdout");
+            map.shift_remove("stderr");
+        }
         let text = match map.get("rc") {
             Some(rc) if is_command => self.format_command_result(host, status_label, rc, &map),
             None if is_command && map.contains_key("results") => {
@@ -170,6 +194,17 @@ fn to_oneline_callback_json(json: &serde_json::Value) -> String {
 }
 
 impl Observer for MinimalOutput {
+    fn shown_output(&self) -> Option<ShownOutput> {
+        self.streamed.as_ref().map(|_| ShownOutput::AllLines)
+    }
+
+    fn notice(&self, notice: &Notice) {
+        if let (Notice::Output { host, output }, Some(streamed)) = (notice, &self.streamed) {
+            *lock(streamed).entry(host.clone()).or_insert(true) &= output.skipped == 0;
+            eprint(&crate::program_output::labelled_lines(host, output));
+        }
+    }
+
     fn observe(&self, event: &Event) {
         match &crate::escaped_events::escape_event(event) {
             Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
@@ -189,7 +224,13 @@ mod tests {
     use super::*;
 
     fn minimal(one_line: bool) -> MinimalOutput {
-        MinimalOutput { paint: Paint { colour: false }, one_line, diff: false, diff_context: 3 }
+        MinimalOutput {
+            paint: Paint { colour: false },
+            one_line,
+            diff: false,
+            diff_context: 3,
+            streamed: None,
+        }
     }
 
     fn map(pairs: &[(&str, Value)]) -> Map {

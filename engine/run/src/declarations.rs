@@ -61,6 +61,8 @@ pub(crate) struct Declaration {
     pub(crate) role_context: Option<String>,
     /// True if the task removes a part of the resource.
     pub(crate) removes_part: bool,
+    /// True if the part is one of several entries, such as an SSH key beside others.
+    pub(crate) is_entry: bool,
     /// The attributes that name the part.
     pub(crate) part_attributes: Vec<String>,
     /// The digests of the settings that the resource must be replaced to get.
@@ -172,6 +174,7 @@ impl Declaration {
             key: kind.to_owned(),
             resource: ResourceId::named(kind, name),
             is_partial: false,
+            is_entry: false,
             has_unknown_name: false,
             role_context: None,
             removes_part: false,

@@ -11,9 +11,7 @@ mod summary;
 use super::confirm::confirm_plan;
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
-use super::plan::{
-    format_allowance, format_commit_line, run_exit_code, run_plan, without_repeated_failures,
-};
+use super::plan::{run_exit_code, run_plan, without_repeated_failures};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
 use super::saved;
 use super::setup::options::{
@@ -29,13 +27,13 @@ use plan::fingerprint::Fingerprinter;
 use plan::rules::ChangeClass;
 use plan::saved::Extras;
 use plan::unreported::Unreported;
+use report::plan::overview::Overview;
 use report::plan::text;
 use report::plan::text::Style;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::{eprint, print};
-use terminal::paint::Paint;
 use terminal::prompt::Terminal;
 
 /// Examples that `--help` prints after the options.
@@ -213,17 +211,13 @@ impl Apply {
             }
             let ((plan, unreported, annotations), run) =
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
-                    let condensed_plan = without_repeated_failures(&plan);
-                    let style = Style::stdout(session.verbosity > 0 || self.diff);
-                    print(&text::render_with_style(
-                        condensed_plan.as_ref().unwrap_or(&plan),
-                        style,
-                    ));
-                    print(&format_commit_line(&extras));
                     let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
-                    if plan.totals().has_work() {
-                        print(&format_allowance(&annotations));
-                    }
+                    let condensed_plan = without_repeated_failures(&plan);
+                    let shown = condensed_plan.as_ref().unwrap_or(&plan);
+                    let overview = Overview::before_apply(shown, &extras, &annotations);
+                    let style = Style::stdout(session.verbosity > 0 || self.diff);
+                    print(&text::render_overview(&overview, style));
+                    print(&text::render_verdicts(&annotations.verdicts, style.paint));
                     Ok((plan, extras.unreported.unwrap_or_default(), annotations))
                 })?;
             if annotations.is_rejected() || run.is_rejected_by_rule() {
@@ -252,7 +246,7 @@ impl Apply {
                     return Ok(code);
                 }
             };
-            if should_confirm && !confirm_plan(question, &plan, &unreported)? {
+            if should_confirm && !confirm_plan(question, &plan, &[])? {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
@@ -306,7 +300,6 @@ impl Apply {
         let saved = saved::build_saved_plan(plan, command, "");
         let mut annotations = rules::annotations_for(session, &saved.plan);
         self.rules.check(session, &saved, extras, &mut annotations)?;
-        print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
         Ok((saved.plan, annotations))
     }
 

@@ -15,6 +15,7 @@ mod membership;
 mod mistakes;
 mod outcome;
 mod request;
+mod role_placeholders;
 mod sandbox;
 mod scope;
 mod survey;
@@ -59,7 +60,8 @@ Examples:
 
 /// Show what a branch changes, without contacting any host.
 ///
-/// Without arguments, finds the base revision, the inventories and the affected playbooks.
+/// Without arguments, finds the base revision, the inventories and the affected playbooks. A
+/// repository of roles is evaluated on one placeholder host for each supported OS family.
 ///
 /// Safe to run on an untrusted branch: nothing that the project names is executed or fetched, and it
 /// cannot read environment variables or files outside the repository. What depends on those, on
@@ -170,6 +172,8 @@ impl Diff {
         let mut annotations = Annotations::default();
         annotations.is_diff = true;
         annotations.base = Some(base);
+        annotations.placeholder_hosts = project.placeholders;
+        annotations.role_platforms = project.role_platforms;
         annotations.review = Some(review);
         annotations.snapshot = snapshot.map(|snapshot| {
             annotations::Snapshot::new(snapshot.recorded_at().to_owned(), snapshot.age_seconds())

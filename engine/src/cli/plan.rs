@@ -23,7 +23,7 @@ use plan::saved::{Commits, Extras, SavedPlan};
 use report::live::ProgressDisplay;
 use report::plan::overview::Overview;
 use report::plan::text::Style;
-use report::plan::{html, junit, markdown, text, unreported};
+use report::plan::{html, junit, markdown, text};
 use run::apply::{HostExit, Run};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -46,7 +46,8 @@ pub(super) struct Plan {
     /// Exit with code 2 if changes are pending, and 0 if there are none
     #[arg(long)]
     detailed_exitcode: bool,
-    /// Also show context lines in diffs, all lines of long new files, and package dependencies
+    /// Also show context lines in diffs, all lines of long new files, package dependencies, and the
+    /// causes of unknown results
     #[arg(short = 'D', long)]
     diff: bool,
     /// Save the plan to a file; `engine apply FILE` then applies exactly this plan
@@ -139,8 +140,6 @@ impl OutputOptions {
         style: Style,
         graph: impl FnOnce() -> Option<String>,
     ) -> String {
-        let (unreported, host_count) =
-            (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
         let overview = Overview::new(saved, extras, annotations);
         match self.format {
             Format::Text => {
@@ -148,9 +147,6 @@ impl OutputOptions {
                 undo.map(undo::format_heading).unwrap_or_default()
                     + &text::render_overview(&overview, style)
                     + &undo.map(undo::format_summary).unwrap_or_default()
-                    + &format_commit_line(extras)
-                    + &unreported::render_text(unreported, host_count, style.paint)
-                    + &format_allowance(annotations)
                     + &text::render_verdicts(&annotations.verdicts, style.paint)
             }
             Format::Json => saved.to_annotated_json(extras, annotations),
@@ -168,20 +164,6 @@ impl OutputOptions {
             }
         }
     }
-}
-
-/// Returns the line that names a plan's commits, or an empty string.
-pub(super) fn format_commit_line(extras: &Extras) -> String {
-    extras
-        .commits
-        .describe()
-        .map(|text| format!("{}\n", escape::escape_single_line(&text)))
-        .unwrap_or_default()
-}
-
-/// Returns the lines that state what an apply may change besides, or an empty string.
-pub(super) fn format_allowance(annotations: &Annotations) -> String {
-    annotations.allowance().map(|lines| format!("\n{}\n", lines.join("\n"))).unwrap_or_default()
 }
 
 /// Returns a copy of the plan without failure reasons if stdout and stderr are merged, because
@@ -292,7 +274,8 @@ impl Plan {
             }
             Ok((saved.plan, annotations))
         })?;
-        if !session.observes() && run.progress.has_observable_command() && has_unknowns(&plan) {
+        let may_observe = !session.observes() && run.progress.has_observable_command();
+        if session.verbosity > 0 && may_observe && has_unknowns(&plan) {
             eprint(OBSERVE_HINT);
         }
         if let Some(path) = &self.out {
@@ -331,7 +314,8 @@ fn warn_drift_is_not_separated(errors: Vec<Diagnostic>) {
 }
 
 const OBSERVE_HINT: &str = "hint: this plan did not run the commands with `changed_when: false`. To \
-    use their results, add `--observe`, which runs them in a read-only sandbox.\n";
+    use their results, set `check_mode: false` on them, or add `--observe`, which runs them in a \
+    read-only sandbox.\n";
 
 /// Returns true if a task or a value in the plan is known only after apply.
 fn has_unknowns(plan: &plan::Plan) -> bool {
@@ -411,6 +395,7 @@ pub(super) fn run_plan_with<T>(
     });
     recorder.conflict_warnings().into_iter().for_each(|conflict| run.warn(conflict));
     let plan = plan::Plan { left: run.undeclared_resources(), ..recorder.take_plan() };
+    progress.flush_pending_lines();
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
     let show_result = outcome.and_then(|()| {
         show(

@@ -212,11 +212,15 @@ pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
     annotations.ansible_core = language::unstable::core_version::description();
     annotations.calls = session.take_calls();
     annotations.causes = session.take_causes(plan);
-    for group in inventory.groups.keys().filter(|group| *group != "all") {
-        let mut hosts = inventory.hosts_of(group);
+    let groups =
+        inventory.groups.keys().map(|name| (name.clone(), inventory.hosts_of(name))).collect();
+    if let Some(throttled) = session.throttled_tasks() {
+        annotations.simultaneous_restarts = plan::restarts::find(plan, &groups, &throttled);
+    }
+    for (group, mut hosts) in groups.into_iter().filter(|(group, _)| group != "all") {
         hosts.retain(|host| planned.contains(host.as_str()));
         if !hosts.is_empty() {
-            annotations.groups.insert(group.clone(), hosts);
+            annotations.groups.insert(group, hosts);
         }
     }
     annotations

@@ -172,7 +172,7 @@ fn after_a_command_a_task_restores_what_it_declares() {
   handlers:
     - {name: Reload, command: touch reloaded}";
     let project = disturbed_project(tasks);
-    let plan = project.run(0, "plan --out plan.json");
+    let plan = project.run(0, "plan -v --out plan.json");
     assert_eq!(plan.matches("may also bring").count(), 1, "{plan}");
     let output = project.run(0, "apply plan.json");
     let uses: Vec<&str> = output.split(ALLOWED).nth(1).unwrap().lines().skip(1).take(3).collect();
@@ -221,7 +221,7 @@ fn the_allowance_covers_no_unlisted_destruction() {
 fn tasks_before_any_command_have_no_allowance() {
     let project =
         Project::with_tasks("\n    - copy: {dest: settings, content: ours}\n    - command: 'true'");
-    let plan = project.run(0, "plan --out plan.json");
+    let plan = project.run(0, "plan -v --out plan.json");
     assert!(!plan.contains("may also bring"), "{plan}");
 }
 
@@ -443,7 +443,7 @@ fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
         let project = disturbed_project(&format!("\n    - {first}\n    - {{{second}}}"));
         project.write("in.j2", "text");
         project.write("create", format!("#!/bin/sh\ntouch {}", project.path("out").display()));
-        assert!(project.run(0, "plan --out plan.json").contains("may also bring"));
+        assert!(project.run(0, "plan -v --out plan.json").contains("may also bring"));
         project.run(code, "apply plan.json");
         assert_eq!(project.path("out").exists(), code == 0, "{second}");
         assert!(project.path("stray").exists());
@@ -453,7 +453,9 @@ fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
 #[test]
 fn a_plan_that_is_not_saved_states_the_allowance_too() {
     let project = disturbed_project("\n    - copy: {dest: settings, content: ours}");
-    for (command, count) in [("plan", 1), ("plan --format markdown", 1), ("plan --strict", 0)] {
+    for (command, count) in
+        [("plan -v", 1), ("plan", 0), ("plan --format markdown", 1), ("plan -v --strict", 0)]
+    {
         assert_eq!(project.run(0, command).matches("may also bring").count(), count, "{command}");
     }
 }

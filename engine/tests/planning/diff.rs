@@ -9,10 +9,12 @@ mod imported_snapshots;
 mod inventory;
 mod layouts;
 mod missing_roles;
+mod reassurance;
 mod resources;
 mod safety;
 mod settings;
 mod snapshots;
+mod standalone_roles;
 mod unknowns;
 mod written;
 

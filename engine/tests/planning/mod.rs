@@ -14,6 +14,7 @@ mod guesses;
 mod literal_text;
 mod observe;
 mod order;
+mod output;
 mod prediction;
 mod python_modules;
 mod redaction;

@@ -164,7 +164,7 @@ fn a_module_that_will_run_shows_its_public_arguments() {
     - {setting: {path: new/private, value: hunter2}, no_log: true}",
     );
     let plan = project.run(0, "plan --out plan.json");
-    assert!(plan.contains("! module setting  (will run)  path new/colour"), "{plan}");
+    assert!(plan.contains("! module setting  path new/colour"), "{plan}");
     let saved = project.lines("plan.json").concat();
     for hidden in ["hunter2", "new/private"] {
         assert!(!plan.contains(hidden) && !saved.contains(hidden), "{plan}\n{saved}");

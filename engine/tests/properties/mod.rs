@@ -138,10 +138,7 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             continue;
         };
         // The task name follows its first change, or is on the next line if it does not fit.
-        let below = lines.peek().and_then(|next| {
-            let next = next.trim_start();
-            next.strip_prefix("# ").or_else(|| next.strip_prefix("(will run)  # "))
-        });
+        let below = lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
         task = rest.split_once("  # ").map(|(_, task)| task).or(below).unwrap_or(task);
         if sign == "x" {
             continue;
@@ -180,7 +177,7 @@ fn changes_except_commands(text: &str) -> Vec<String> {
 fn check_seed(seed: u64) {
     let site = Site::new(seed);
     let before = site.snapshot_hosts(true);
-    let planned = site.engine(0, &["plan", "--out", "plan.json"]);
+    let planned = site.engine(0, &["plan", "--diff", "--out", "plan.json"]);
     assert_eq!(site.snapshot_hosts(true), before, "a plan changed something");
     let (began, applied) = (Instant::now(), site.engine(0, &["apply", "--yes", "--diff"]));
     let took = began.elapsed();

@@ -12,6 +12,7 @@ mod interruptions;
 mod last_result;
 mod leftover_handlers;
 mod linear_order;
+mod live_output;
 mod local;
 mod lock;
 mod logging;

@@ -173,13 +173,13 @@ fn a_failed_apply_is_drift_until_all_of_the_hosts_tasks_have_run() {
 }
 
 #[test]
-fn a_refused_removal_is_drift() {
+fn a_refused_removal_is_reported_again() {
     let project = project();
     project.run(0, "apply -y -i hosts -e team=ann,eve");
     project.run(3, "apply -y -i hosts -e team=ann --prune --prune-max 0");
-    project.run(0, "apply -y -i hosts -e team=ann");
-    let directory = project.path("").display().to_string();
-    insta::assert_snapshot!(project.run(2, "drift -i hosts").replace(&directory, ""));
+    assert_eq!(project.lines("admins"), ["ann", "eve"]);
+    let output = project.run(0, "apply -y -i hosts -e team=ann");
+    assert!(output.contains("no longer declared") && output.contains("eve"), "{output}");
 }
 
 #[test]

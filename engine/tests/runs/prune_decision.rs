@@ -102,3 +102,42 @@ fn an_outdated_checkout_is_pointed_out_first() {
     let output = team.run(0, "apply --yes");
     assert!(output.find("lacks commit").unwrap() < output.find("Select it").unwrap(), "{output}");
 }
+
+#[test]
+fn access_whose_condition_turns_false_waits_for_a_decision() {
+    for (existed, choice, people) in
+        [(false, "drop", &["ann"][..]), (true, "drop", &["ann"]), (true, "keep", &["ann", "bob"])]
+    {
+        let team = Team::new();
+        let condition = "former }}\"\n      when: item != away | default('')";
+        let site = team.lines("site.yaml").join("\n").replace("former }}\"", condition);
+        team.write("site.yaml", site);
+        team.commit("1", &["ann", "bob"]);
+        if existed {
+            team.add_key_by_hand("bob");
+        }
+        team.run(0, PRUNE);
+        let prune = format!("{PRUNE} -e away=bob");
+        assert!(team.run(2, &prune).contains("may still declare SSH key"));
+        assert!(team.run(2, "drift").contains("bob"));
+        team.run(0, &format!("project settle --yes --resource SSH\t*bob* --{choice}"));
+        team.run(0, &prune);
+        assert_eq!(team.people_on("db"), people);
+        team.run(0, "drift");
+    }
+}
+
+#[test]
+fn a_prune_that_keeps_an_edited_key_is_incomplete() {
+    let team = Team::new();
+    team.commit("1", &["ann", "bob"]);
+    team.run(0, PRUNE);
+    let keys = team.lines("hosts/db/keys").join("\n").replace("bob@example.org", "laptop");
+    team.write("hosts/db/keys", keys + "\n");
+    team.commit("1", &["ann"]);
+    assert!(team.run(2, PRUNE).contains("db: access is not revoked"));
+    team.run(2, "drift");
+    team.run(0, "project settle --yes --resource SSH\t*bob* --keep");
+    team.run(0, PRUNE);
+    team.run(0, "drift");
+}

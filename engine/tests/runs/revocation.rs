@@ -18,7 +18,7 @@ fn a_failure_in_a_later_play_does_not_delay_it() {
     team.commit("broken", &["ann"]);
     team.run(3, PRUNE);
     assert_eq!(HOSTS.map(|host| team.people_on(host)), [["ann"]; 3]);
-    assert!(team.path("hosts/web1/releases/1/file-1").exists());
+    assert!(team.path("hosts/web2/releases/1/file-1").exists());
 }
 
 #[test]

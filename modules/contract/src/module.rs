@@ -71,9 +71,7 @@ impl Module {
                     assumption.filter(|_| host.overlay().installs_packages()).and_then(|it| {
                         host.assuming_any_effects(|host| host.with_assumption(it, &attempt)).ok()
                     });
-                let Some(outcome) = assumed_outcome else { return Err(ModuleError::Unknown(why)) };
-                host.warn(why);
-                Ok(outcome)
+                assumed_outcome.ok_or(ModuleError::Unknown(why))
             }
             first => first,
         }

@@ -1,6 +1,7 @@
 //! Runs processes on the host and captures their results.
 
 pub(crate) mod absent_variables;
+mod follower;
 pub(crate) mod fork_server;
 pub(crate) mod gate;
 mod streams;
@@ -164,6 +165,7 @@ pub struct ChildProcesses {
     is_shutting_down: AtomicBool,
     /// Held while a file is being written.
     file_write_lock: Mutex<()>,
+    subscription: Mutex<Option<follower::Subscription>>,
 }
 
 impl ChildProcesses {
@@ -249,6 +251,7 @@ pub(crate) fn run(command: &Command, context: &CommandContext<'_>) -> Result<Out
         feed_stdin(stdin, command.stdin.clone().unwrap_or_default());
     }
     let wait_result = Streams::of(&mut child).and_then(|mut streams| {
+        streams.follower = context.children.follower_for(command);
         Ok((streams.capture_until_exit(&mut child, deadline, context.children)?, streams))
     });
     *context.children.running() = None;

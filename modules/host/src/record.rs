@@ -193,6 +193,20 @@ impl Host {
         self.declared.take()
     }
 
+    /// In a plan, adds a program's versions to the change that has just replaced its content.
+    #[doc(hidden)]
+    pub fn show_versions(&mut self, before: Option<String>, after: &str) {
+        let is_for_review = !self.live && !self.is_drift_check();
+        let has_content = |change: &Change| change.fields.iter().any(|it| it.name == "content");
+        let change = self.changes.pending.iter_mut().rfind(|change| has_content(change));
+        if let Some(change) = change.filter(|_| is_for_review) {
+            let (before, after) = (before.into(), after.into());
+            let field =
+                protocol::change::Field { name: "version".into(), before, after, partial: None };
+            change.fields.insert(0, field);
+        }
+    }
+
     /// Returns the changes recorded so far.
     pub fn changes(&self) -> &[Change] {
         &self.changes.pending
@@ -291,6 +305,9 @@ impl Host {
     /// Records a change that was checked against the reviewed plan earlier. In a plan, `brought_by`
     /// is set to any earlier action that may make the change unnecessary.
     pub(crate) fn record_unchecked(&mut self, mut change: Change) {
+        if self.live {
+            self.forget_started_units_after(&change);
+        }
         if let Some(cause) =
             self.assumptions.as_ref().and_then(|assumptions| assumptions.prerequisite.as_ref())
         {

@@ -7,6 +7,7 @@
 mod codec;
 mod encoded;
 mod handlers;
+mod live_output;
 mod request;
 
 use crate::change::Change;
@@ -17,6 +18,7 @@ use crate::messages::{
 };
 pub use encoded::Encoded;
 pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier};
+pub use live_output::{LiveOutput, OutputLines};
 pub use request::{
     Inspection, LedgerQuery, Mode, Operation, Permission, Request, Secrets, Session,
 };
@@ -216,6 +218,8 @@ pub enum FromAgent {
         /// The changes.
         changes: Vec<Change>,
     },
+    /// New output of a program that the request with this ID is running.
+    Output(u64, OutputLines),
     /// The response to `QueryHandlers`, or why the file of pending handlers is unusable.
     Handlers(Result<Vec<Notification>, String>),
     /// The response to `RecordRunEnd`: why the run could not be recorded, if it could not.

@@ -166,6 +166,11 @@ pub(super) fn process_messages(
                     has_secrets = request.has_secrets,
                     "running a module"
                 );
+                let (id, event_sender) = (request.id, events.clone());
+                children.report_output(request.live_output, move |lines| {
+                    // If the receiver is gone, the program is about to be stopped anyway.
+                    let _ = event_sender.send(Event::send(FromAgent::Output(id, lines)));
+                });
                 let started = Instant::now();
                 super::log::set_muted(request.has_secrets);
                 let completion = match &request.operation {
@@ -175,6 +180,7 @@ pub(super) fn process_messages(
                     }
                     _ => handle_request(find, &mut host, *request, timeout, &mut records),
                 };
+                children.report_output(None, drop);
                 let response = &completion.response;
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");

@@ -210,7 +210,7 @@ fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
     let engine = |arguments: &[&str]| {
         Program::engine(arguments, directory.path(), directory.path()).run().expect_exit(0).out
     };
-    let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
+    let plan = engine(&["plan", "-v", "-i", "hosts.yaml", "--out", "plan.json"]);
     for expected in
         ["~ file /srv/homes/ann/.plan", "owner ann:users", "owner bob:shop", "+ file /srv/has-shop"]
     {

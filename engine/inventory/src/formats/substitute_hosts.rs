@@ -23,6 +23,9 @@ pub struct SubstituteHosts {
     pub recorded: Vec<(String, String, Vec<String>)>,
     /// The groups that each get one placeholder host if a source has no recorded hosts.
     pub groups: Vec<String>,
+    /// True if the source is made up, to evaluate roles without a project.
+    #[doc(hidden)]
+    pub stand_for_role_callers: bool,
 }
 
 impl SubstituteHosts {
@@ -37,7 +40,9 @@ impl SubstituteHosts {
 pub(crate) fn read(path: &Path, builder: &mut InventoryBuilder) -> Result<()> {
     let content = inputs::read(path).map_err(|e| file_read_error(path, &e))?;
     let content = plugin_settings(path, &content).map_or(content, String::into_bytes);
-    add_hosts(path, &Cause::of_file(CauseKind::Inventory, path).record_with(&content), builder);
+    let is_made_up = SUBSTITUTE_HOSTS.get().is_some_and(|hosts| hosts.stand_for_role_callers);
+    let kind = if is_made_up { CauseKind::RoleCaller } else { CauseKind::Inventory };
+    add_hosts(path, &Cause::of_file(kind, path).record_with(&content), builder);
     Ok(())
 }
 
@@ -94,10 +99,11 @@ fn groups_with_variables(path: &Path, builder: &InventoryBuilder) -> Vec<String>
 
 fn add_hosts(path: &Path, identity: &Identity, builder: &mut InventoryBuilder) {
     let (marker, label) = (confinement::unreadable_source_variable(path), identity.label());
-    let SubstituteHosts { recorded, groups } = SUBSTITUTE_HOSTS.get_or_init(|| SubstituteHosts {
-        groups: groups_with_variables(path, builder),
-        ..SubstituteHosts::default()
-    });
+    let SubstituteHosts { recorded, groups, .. } =
+        SUBSTITUTE_HOSTS.get_or_init(|| SubstituteHosts {
+            groups: groups_with_variables(path, builder),
+            ..SubstituteHosts::default()
+        });
     let source = builder.source.as_deref().and_then(Path::file_name).unwrap_or_default();
     let recorded =
         recorded.iter().filter(|(_, recorded_source, _)| source == recorded_source.as_str());

@@ -4,15 +4,28 @@
 use super::checkout::{resolve, root, working_directory};
 use super::recorder::record_assumed_directory;
 use crate::confinement;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const VARIABLE_DIRECTORIES: [&str; 2] = ["group_vars", "host_vars"];
 
 static USES_PROJECT_VARIABLES: AtomicBool = AtomicBool::new(false);
 
-/// In a diff, finds a role in the nearest `roles` directory above the playbook that has it.
+static OWN_ROLES: OnceLock<BTreeMap<String, PathBuf>> = OnceLock::new();
+
+/// States under which names the roles of a role or collection repository would be installed.
+pub fn set_own_roles(directories: BTreeMap<String, PathBuf>) {
+    OWN_ROLES.get_or_init(|| directories);
+}
+
+/// In a diff, finds a role among the repository's own, or in the nearest `roles` directory above the
+/// playbook that has it.
 pub fn assume_role(name: &str, playbook_dir: &Path) -> Option<PathBuf> {
+    if let Some(directory) = OWN_ROLES.get().and_then(|roles| roles.get(name)) {
+        return Some(root().join(directory).components().collect());
+    }
     let start = confinement::is_active().then(|| resolve(playbook_dir))?;
     let parents = start.ancestors().skip(1).take_while(|parent| parent.starts_with(root()));
     let is_role =

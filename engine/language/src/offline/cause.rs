@@ -35,6 +35,8 @@ pub enum CauseKind {
     VarsPlugin,
     /// An inventory script or plugin that cannot be queried.
     Inventory,
+    /// The variables with which somebody calls a role that is evaluated on its own.
+    RoleCaller,
     /// Group membership that a dynamic inventory or a task decides.
     Groups,
     /// Facts and the results of tasks.
@@ -63,6 +65,7 @@ impl CauseKind {
             CauseKind::Plugin => "Python plugins",
             CauseKind::VarsPlugin => "vars plugins",
             CauseKind::Inventory => "dynamic inventories",
+            CauseKind::RoleCaller => "variables of a role's callers",
             CauseKind::Groups => "group memberships",
             CauseKind::Facts => "facts and task results",
             CauseKind::Lookup => "lookups that read outside the repository",
@@ -92,7 +95,7 @@ impl CauseKind {
             CauseKind::Groups | CauseKind::Facts | CauseKind::DynamicName => {
                 "pass `--snapshot` to `engine diff`, or run `engine plan`"
             }
-            CauseKind::ExtraVariable => "pass them with `-e`",
+            CauseKind::ExtraVariable | CauseKind::RoleCaller => "pass them with `-e`",
             CauseKind::Mistake => "fix the errors, which `engine check` lists",
         }
     }
@@ -217,6 +220,7 @@ impl fmt::Display for Cause {
             CauseKind::Plugin => write!(f, "the plugin `{name}`"),
             CauseKind::VarsPlugin => write!(f, "the vars plugin {name}"),
             CauseKind::Inventory => write!(f, "the dynamic inventory {name}"),
+            CauseKind::RoleCaller => write!(f, "the variables of the role's caller"),
             CauseKind::Groups => write!(f, "the groups that {name} assigns"),
             CauseKind::Facts => write!(f, "{name}"),
             CauseKind::Lookup => write!(f, "the lookup `{name}`"),

@@ -1,6 +1,6 @@
 //! What a tolerant evaluation has found, in a form that can be compared between revisions.
 
-use super::{Cause, checkout};
+use super::{Cause, CauseKind, checkout};
 use crate::confinement::describe_identities;
 use crate::diagnostic::Diagnostic;
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,13 @@ use std::path::{Path, PathBuf};
 pub struct Findings {
     /// The errors in the project, by file and line.
     pub mistakes: Vec<Mistake>,
+    /// The warnings, by file and line.
+    pub warnings: Vec<Mistake>,
+    /// The text of the tasks that run only on request because of the tag `never`, by file.
+    pub unselected: BTreeMap<PathBuf, BTreeSet<String>>,
+    /// The variables that tasks need, each with the mistake that applies unless an unreadable source
+    /// defines it.
+    pub(super) variables: BTreeMap<String, Option<Mistake>>,
     /// The causes of unknown inputs, by their digests.
     pub causes: BTreeMap<String, Cause>,
     /// The files that were read or may be used, by absolute path with links resolved.
@@ -106,7 +113,7 @@ pub struct UnevaluatedTask {
 }
 
 impl Findings {
-    /// Returns a mistake for each handler or directory that `base` has found, but that this revision
+    /// Returns a mistake for each handler, variable or directory that `base` has found, but that this revision
     /// only assumes.
     pub fn lost_since(&self, base: &Findings) -> Vec<Mistake> {
         let handlers =
@@ -121,7 +128,28 @@ impl Findings {
             source_line: String::new(),
             hints: vec!["set `roles_path`, or keep the playbook beside the directory".to_owned()],
         });
-        handlers.filter_map(|(_, mistake)| mistake.clone()).chain(directories).collect()
+        let may_have_moved = self.may_hide_more_than(base);
+        let variables = (self.variables.iter())
+            .filter(|(name, _)| !may_have_moved && base.variables.get(*name) == Some(&None));
+        let guesses = handlers.chain(variables);
+        guesses.filter_map(|(_, mistake)| mistake.clone()).chain(directories).collect()
+    }
+
+    /// Returns true if an unreadable source of variables may have changed since `base`.
+    fn may_hide_more_than(&self, base: &Findings) -> bool {
+        self.causes.iter().any(|(digest, cause)| match cause.kind {
+            // The digest covers the ciphertext.
+            CauseKind::Vault | CauseKind::GitCrypt => !base.causes.contains_key(digest),
+            kind => matches!(
+                kind,
+                CauseKind::PrivateFile
+                    | CauseKind::Inventory
+                    | CauseKind::RoleCaller
+                    | CauseKind::VarsPlugin
+                    | CauseKind::Role
+                    | CauseKind::Mistake
+            ),
+        })
     }
 
     /// Returns the unevaluated tasks that have been added, changed or removed since `base`.

@@ -4,6 +4,7 @@
 use super::{Cause, FileUse, Findings, Mistake, UnevaluatedTask, checkout, is_tolerant};
 use crate::diagnostic::{Diagnostic, Result};
 use crate::locks::lock;
+use crate::source::SourceLocation;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -12,6 +13,9 @@ use std::sync::{LazyLock, Mutex};
 #[derive(Default)]
 struct Recorded {
     mistakes: BTreeMap<Mistake, Diagnostic>,
+    warnings: BTreeSet<Mistake>,
+    unselected: BTreeMap<PathBuf, BTreeSet<String>>,
+    variables: BTreeMap<String, Option<Mistake>>,
     causes: BTreeMap<String, Cause>,
     files: HashMap<PathBuf, FileUse>,
     /// By paths such as `group_vars/web`.
@@ -109,6 +113,35 @@ pub fn record_handler(role: &str, handler: &str, error: Option<&Diagnostic>) {
     });
 }
 
+/// Records that a task needs a variable. `error` is set if only an unreadable source can define it.
+pub fn record_variable(name: &str, error: Option<&Diagnostic>) {
+    update(|recorded| {
+        let mistake = recorded.variables.entry(name.to_owned()).or_default();
+        *mistake = mistake.take().or_else(|| error.map(Mistake::of));
+    });
+}
+
+/// Records a warning, so that a diff can report the new ones.
+pub fn record_warning(warning: &Diagnostic) {
+    update(|recorded| _ = recorded.warnings.insert(Mistake::of(warning)));
+}
+
+/// Records that the task at `location` is not evaluated because of the tag `never`.
+pub fn record_unselected(location: &SourceLocation) {
+    update(|recorded| {
+        let indentation = location.column.saturating_sub(1) as usize;
+        let is_inside = |line: &&str| line.chars().take(indentation).all(char::is_whitespace);
+        let rest = (location.line + 1..).map_while(|number| location.source.line(number));
+        let lines =
+            location.source.line(location.line).into_iter().chain(rest.take_while(is_inside));
+        let text = lines.map(str::trim).collect::<Vec<_>>().join("\n").trim_end().to_owned();
+        let file = checkout::resolve(location.source.path());
+        if file.to_str().is_some() && !location.source.is_secret() {
+            recorded.unselected.entry(file).or_default().insert(text);
+        }
+    });
+}
+
 /// Records that a host has reached a task.
 pub fn record_task(host: &str, name: &str) {
     update(|recorded| {
@@ -144,6 +177,9 @@ pub fn findings() -> Findings {
     }
     Findings {
         mistakes: recorded.mistakes.keys().cloned().collect(),
+        warnings: recorded.warnings.iter().cloned().collect(),
+        unselected: recorded.unselected.clone(),
+        variables: recorded.variables.clone(),
         causes: recorded.causes.clone(),
         // JSON cannot hold other paths, so such files count as not read.
         files: files.into_iter().filter(|(path, _)| path.to_str().is_some()).collect(),

@@ -13,7 +13,7 @@ pub(crate) mod text;
 use super::before_2_19::verbatim;
 use super::scope::omit::{OMIT, contains_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
-use super::values::convert::{text_of, to_jinja, to_plain_data};
+use super::values::convert::{text_of, to_jinja, to_partial_data, to_plain_data};
 use super::values::errors::plugin_error;
 use super::values::undefined::{ChainableUndefined, first_placeholder};
 use containers::{dicts, json_query, keys, lists, random, select, sets};
@@ -130,7 +130,11 @@ pub(crate) fn register_filters(environment: &mut Environment<'static>) {
                 {
                     return Ok(to_jinja(found));
                 }
-                let value = to_plain_data(&call.value)?;
+                let value = if dicts::REARRANGING_FILTERS.contains(name) {
+                    to_partial_data(&call.value)?
+                } else {
+                    to_plain_data(&call.value)?
+                };
                 let value = if needs_python_str(name, &call.value) {
                     Value::from(text_of(&call.value)?)
                 } else {

@@ -195,7 +195,7 @@ pub(super) fn duplicate_key_warning(key: &Node, first: &Node) -> Diagnostic {
         .at(key.place())
         .label("this value is used")
         .note(format!("first use: {}", first.place()))
-        .hint("remove one of them")
+        .hint("the first is dropped: remove one of them, or put `- ` before a key that starts a new task")
         .with_ansible_message(format!("Found duplicate mapping key '{name}'."))
 }
 

@@ -20,6 +20,8 @@ pub struct CallLog {
     pub doubts: Doubts,
     /// What the unknown tasks wait for.
     pub causes: CauseLog,
+    /// The paths of the tasks with `throttle`.
+    pub throttled: Mutex<std::collections::HashSet<Arc<str>>>,
 }
 
 impl CallLog {
@@ -32,6 +34,7 @@ impl CallLog {
             calls: Mutex::default(),
             doubts: Doubts::default(),
             causes: CauseLog::default(),
+            throttled: Mutex::default(),
         }
     }
 

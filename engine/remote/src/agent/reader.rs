@@ -100,6 +100,12 @@ impl Reader {
                     run.partial_changes.extend(changes);
                 }
             }
+            FromAgent::Output(id, lines) => {
+                let id = lock(&self.pending).requests.get(&id).map(|request| request.id);
+                if let Some(id) = id {
+                    self.callbacks.output.deliver(id, lines);
+                }
+            }
             // The agent announces that it is about to exit.
             FromAgent::Aborting => lock(&self.pending).exit_error = Some(agent_exited_error()),
             // Replies to queries, which arrive in the order in which they were sent.

@@ -264,10 +264,20 @@ impl Escalation {
         .hint("if a task creates the user, that task must run first")
     }
 
+    /// Names the user whose password the method asks for by default.
+    fn password_owner(&self) -> String {
+        if self.method == Method::Su { format!("`{}`", self.user) } else { "the login user".into() }
+    }
+
     fn wrong_password_error(&self) -> Diagnostic {
         Diagnostic::new(
             Kind::Failed,
-            format!("wrong {} password for `{}` on {}", self.method.name(), self.user, self.host),
+            format!(
+                "wrong {} password for {} on {}",
+                self.method.name(),
+                self.password_owner(),
+                self.host
+            ),
         )
         .with_ansible_message(format!("Incorrect {} password", self.method.name()))
         .hint("enter it with `-K`, or set `ansible_become_password`")
@@ -276,7 +286,12 @@ impl Escalation {
     fn missing_password_error(&self) -> Diagnostic {
         let error = Diagnostic::new(
             Kind::Failed,
-            format!("{} needs a password for `{}` on {}", self.method.name(), self.user, self.host),
+            format!(
+                "{} needs the password of {} on {}",
+                self.method.name(),
+                self.password_owner(),
+                self.host
+            ),
         )
         .with_ansible_message(format!("Missing {} password", self.method.name()));
         match self.method {
@@ -466,7 +481,11 @@ mod tests {
     #[test]
     fn refusals_are_reported() {
         let table = [
-            ("sudo: a password is required\n", 1, "sudo needs a password for `app` on web"),
+            (
+                "sudo: a password is required\n",
+                1,
+                "sudo needs the password of the login user on web",
+            ),
             (
                 "sudo: unknown user app\nsudo: error initializing audit plugin",
                 1,

@@ -5,11 +5,14 @@ use super::result_grouper::ResultGrouper;
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
+use terminal::escape::escape_single_line;
 use terminal::paint::Paint;
 use terminal::prompt::ProgressTarget;
 
 /// The maximum number of hosts that get their own progress lines.
 const MAX_HOST_SPINNERS: usize = 8;
+/// A program's latest line is cut to this length.
+const MAX_OUTPUT_CHARS: usize = 200;
 /// How often the shared progress line is redrawn.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(60);
 /// How long a log stays silent before it reports which hosts the run is waiting for. The delay
@@ -26,6 +29,7 @@ pub(super) struct Progress {
     /// The shared progress line, used if there are many hosts.
     shared_bar: Option<ProgressBar>,
     refreshed: Instant,
+    latest_writer: Option<String>,
     /// The time of the last output, and the delay before the next `running` line.
     last_output: Instant,
     silence_limit: Duration,
@@ -33,6 +37,8 @@ pub(super) struct Progress {
 
 struct ActiveHost {
     task: String,
+    /// The latest line that the task's program has printed, escaped.
+    output: Option<String>,
     started_at: Instant,
     bar: Option<ProgressBar>,
 }
@@ -56,6 +62,7 @@ impl Progress {
             active: HashMap::new(),
             shared_bar: None,
             refreshed: now,
+            latest_writer: None,
             last_output: now,
             silence_limit: INITIAL_SILENCE_LIMIT,
         }
@@ -83,6 +90,7 @@ impl Progress {
         let has_own_spinner = self.is_terminal && !has_many_hosts;
         let active = self.active.entry(host.to_owned()).or_insert_with(|| ActiveHost {
             task: String::new(),
+            output: None,
             started_at: Instant::now(),
             bar: has_own_spinner.then(|| {
                 let bar = spinner(bars);
@@ -90,7 +98,7 @@ impl Progress {
                 bar
             }),
         });
-        (active.task, active.started_at) = (task.to_owned(), Instant::now());
+        (active.task, active.output, active.started_at) = (task.to_owned(), None, Instant::now());
         if let Some(bar) = &active.bar {
             bar.reset_elapsed();
             bar.set_message(task.to_owned());
@@ -98,6 +106,26 @@ impl Progress {
         if self.is_terminal && has_many_hosts {
             self.refresh(grouper);
         }
+    }
+
+    /// Shows the latest line of the program that a host is running.
+    pub(super) fn show_output(&mut self, host: &str, line: &str, grouper: &ResultGrouper) {
+        let Some(active) = self.active.get_mut(host) else { return };
+        let line: String = line.trim().replace('\t', " ").chars().take(MAX_OUTPUT_CHARS).collect();
+        let line = active.output.insert(escape_single_line(&line).into_owned());
+        if let Some(bar) = &active.bar {
+            bar.set_message(format!("{} | {line}", active.task));
+        }
+        self.latest_writer = Some(host.to_owned());
+        if self.shared_bar.is_some() {
+            self.refresh(grouper);
+        }
+    }
+
+    /// Returns the host that last printed a line, with that line, if its task is still running.
+    fn latest_output(&self) -> Option<String> {
+        let host = self.latest_writer.as_ref()?;
+        Some(format!("{host} | {}", self.active.get(host)?.output.as_ref()?))
     }
 
     /// Marks a host as idle, and removes its spinner or updates the shared progress line.
@@ -141,7 +169,8 @@ impl Progress {
         } else {
             format!(", waiting for {}{ellipsis}", pending_hosts.join(", "))
         };
-        let text = format!("{task}  {finished_count} of {hosts} hosts{waiting}");
+        let activity = self.latest_output().map_or(waiting, |output| format!("  {output}"));
+        let text = format!("{task}  {finished_count} of {hosts} hosts{activity}");
         let bar = self.shared_bar.get_or_insert_with(|| spinner(&self.bars));
         bar.set_message(text);
         self.refreshed = Instant::now();
@@ -186,8 +215,9 @@ impl Progress {
                 format!("{hosts}  {}", slowest.task)
             }
         };
+        let output = self.latest_output().map(|output| format!("  {output}")).unwrap_or_default();
         Some(format!(
-            "{}  {text}  {}",
+            "{}  {text}  {}{output}",
             p.cyan(&format!("{:>11}", "running")),
             p.dim(&format!("{}s so far", silence_duration.as_secs()))
         ))
@@ -229,6 +259,9 @@ mod tests {
             progress.waiting_line(&tally, p).as_deref(),
             Some("    running  a, c  Install  0s so far")
         );
+        progress.show_output("c", "50 %\x1b[2J", &tally);
+        let line = progress.waiting_line(&tally, p).unwrap();
+        assert!(line.contains("so far  c | 50 %") && !line.contains('\x1b'), "{line}");
         progress.reset_silence_timer();
         assert_eq!(progress.waiting_line(&tally, p), None);
     }

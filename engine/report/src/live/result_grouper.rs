@@ -127,6 +127,11 @@ impl ResultGrouper {
         lines
     }
 
+    /// Returns false while some hosts of the play have yet to finish a task.
+    pub(super) fn is_finished(&self, task: u32) -> bool {
+        self.task_numbers.get(&task).is_none_or(|number| *number < self.printed_count)
+    }
+
     /// Recomputes `pending_hosts`: the hosts that have not finished the oldest unprinted task.
     fn update_pending_hosts(&mut self) {
         let printed_count = self.printed_count;

@@ -67,6 +67,11 @@ impl DestructiveAction<'_> {
     pub(crate) fn verb(&self) -> String {
         format!("{}{}", if self.is_unknown { "may " } else { "" }, self.destruction.verb())
     }
+
+    /// Like `verb`, with the plan as its subject: `removes` or `may remove`.
+    pub(crate) fn third_person_verb(&self) -> String {
+        self.verb() + if self.is_unknown { "" } else { "s" }
+    }
 }
 
 /// One resource on all hosts that destroy it.
@@ -126,7 +131,7 @@ pub(crate) fn collect<'a>(
                 delegate: row.delegate.as_deref(),
                 is_drift: overview.annotations.is_drift(play_index, task_index, host, Some(number)),
                 destruction,
-                is_unknown: row.is_unknown(),
+                is_unknown: row.is_unknown() || change.brought_by.is_some(),
             };
             let generalize =
                 |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.into());

@@ -1,6 +1,7 @@
-//! Renders a plan as Markdown for a pull request comment: a summary with the destructive changes,
-//! then the collapsed details. A change that several hosts share is shown once.
+//! Renders a plan as Markdown for a pull request comment: one line for each change, with the
+//! destructive ones first, then the collapsed details. A change that several hosts share is shown once.
 
+mod changes;
 mod fit;
 mod head;
 
@@ -34,9 +35,13 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
     let (parts, unchanged_hosts) = outline
         .render_parts(overview, |task_summary, task, row| render_task(task_summary, task, row));
     let mut shown = ShownContents::default();
+    let annotations = overview.annotations;
+    let counts_hosts =
+        annotations.placeholder_hosts.is_empty() && annotations.role_platforms.is_empty();
     let sections: Vec<Section> =
-        parts.iter().flat_map(|part| render_part(part, &mut shown)).collect();
-    let mut out = format!("{MARKER}\n### {}\n", overview.title());
+        parts.iter().flat_map(|part| render_part(part, &mut shown, counts_hosts)).collect();
+    let mut out =
+        format!("{MARKER}\n### {}\n", escape_inline(&overview.title_with_changed_hosts()));
     head::write(&mut out, overview, &outline, max_bytes);
 
     let mut notes = Vec::new();
@@ -56,6 +61,7 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
             overview.plan.hosts().len(),
             block_budget,
         ),
+        head::render_details(overview, &outline, block_budget),
     ];
     let mut tail = String::new();
     for block in blocks {
@@ -71,6 +77,7 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
 fn render_part<'c>(
     (part, part_sections): &'c RenderedPart<'_>,
     shown: &mut ShownContents<'c>,
+    counts_hosts: bool,
 ) -> Vec<Section> {
     let mut heading = part.heading.map(|text| format!("\n#### {text}\n")).unwrap_or_default();
     if part_sections.sections.is_empty() && part.heading.is_some() {
@@ -86,7 +93,7 @@ fn render_part<'c>(
         } else {
             format!("Hosts: {}\n", escape_inline(&all_names))
         };
-        let count = if hosts.len() > 1 && section.delegate.is_none() {
+        let count = if hosts.len() > 1 && section.delegate.is_none() && counts_hosts {
             format!(" ({} hosts)", hosts.len())
         } else {
             String::new()
@@ -97,24 +104,21 @@ fn render_part<'c>(
         for (at, group) in summaries.chunk_by(|a, b| a.group == b.group).enumerate() {
             write_group(&mut body, at, group, |content| render_content(content, &names, shown));
         }
-        let title = format!("<b>{}</b>{count}", escape_within_html(&names));
+        let title = format!("Details for <b>{}</b>{count}", escape_within_html(&names));
         sections.push(Section { heading: std::mem::take(&mut heading), title, body, hosts: list });
     }
     sections
 }
 
-/// Names the hosts without changes. A long list is collapsed, and cut if it exceeds `max_bytes`.
+/// Names the hosts without changes in a collapsed list, which is cut if it exceeds `max_bytes`.
 fn render_unchanged(hosts: &[&str], max_bytes: usize) -> String {
     let (names, all_names) = (format_hosts_abbreviated(hosts), format_host_ranges(hosts));
     if hosts.is_empty() {
         String::new()
-    } else if names == all_names || all_names.len() > max_bytes {
-        format!("\nNo changes: {}\n", escape_inline(&names))
     } else {
-        let (count, all_names) = (hosts.len(), escape_inline(&all_names));
-        format!(
-            "\n<details><summary>No changes: {count} hosts</summary>\n\n{all_names}\n\n</details>\n"
-        )
+        let names = escape_inline(if all_names.len() > max_bytes { &names } else { &all_names });
+        let count = terminal::plural::pluralize(hosts.len(), "host");
+        format!("\n<details><summary>No changes: {count}</summary>\n\n{names}\n\n</details>\n")
     }
 }
 
@@ -137,12 +141,14 @@ fn write_group<'c>(
     let lists = summaries
         .chunk_by(|a, b| a.unknown == b.unknown && (a.unknown.is_some() || a.task == b.task));
     for list in lists {
-        let label = list[0].unknown.map_or_else(|| format_task_label(list[0].task), format_reason);
+        let label =
+            list[0].unknown.as_ref().map_or_else(|| format_task_label(list[0].task), format_reason);
         let _ = writeln!(out, "{label}");
         for block in list.iter().copied().flat_map(|summary| &summary.rendered.blocks) {
             match block {
                 Block::Text(text) => out.push_str(text),
                 Block::Content(content) => out.push_str(&render_content(content)),
+                Block::Line(_) | Block::Diff(_) => {}
             }
         }
         out.push('\n');
@@ -150,7 +156,7 @@ fn write_group<'c>(
 }
 
 /// Formats the line above entries that are known only after apply.
-fn format_reason(Reason { text, cause }: Reason<'_>) -> String {
+fn format_reason(Reason { text, cause }: &Reason<'_>) -> String {
     let mut line = "**Known after apply:**".to_owned();
     if !text.is_empty() {
         let _ = write!(line, " {}", format_message(text));
@@ -284,7 +290,8 @@ fn write_resource(out: &mut Rendered, change: &PlannedChange, row: &PlannedResul
     let (mut short_attributes, mut long_attributes, mut diffs) =
         (Vec::new(), String::new(), String::new());
     let mut new_content = None;
-    for field in change.notable_fields() {
+    for field in change.notable_fields().filter(|it| !outline::is_replaced_by_versions(change, it))
+    {
         if let Some(content) = NewContent::of(change, field) {
             new_content = Some(content);
             continue;

@@ -1,4 +1,4 @@
-//! Keeps entries that are known only after apply in task order across sets of hosts.
+//! Keeps commands, service changes and unknown results in task order across sets of hosts.
 //!
 //! A report normally has one section for each set of hosts. That would list a cluster's "stop all,
 //! bootstrap one, start all" as stop, start and bootstrap, so such a section is interrupted.
@@ -16,7 +16,6 @@ type TaskIndex = (usize, usize);
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Position {
     task: TaskIndex,
-    is_unknown: bool,
     /// True for an unknown result, a command or a service, whose order a reviewer needs to see.
     is_ordered: bool,
 }
@@ -33,7 +32,6 @@ impl Position {
         };
         Position {
             task: (play_index.saturating_sub(earlier_batches), task_index),
-            is_unknown: row.is_unknown(),
             is_ordered: row.is_unknown() || row.changes.iter().any(is_ordered),
         }
     }
@@ -61,15 +59,12 @@ impl<'a> Queue<'a> {
     }
 }
 
-/// Splits sections so that no unknown entry changes places with another one, a command or a service.
+/// Splits sections so that no two ordered entries change places.
 pub(crate) fn interleave(sections: Vec<Section<'_>>) -> Vec<Section<'_>> {
-    if !sections.iter().flat_map(|section| &section.entries).any(|(_, at)| at.is_unknown) {
-        return sections;
-    }
     let mut queues: Vec<Queue<'_>> = sections.into_iter().map(Queue::new).collect();
-    let mut unlisted: BTreeMap<(TaskIndex, bool), usize> = BTreeMap::new();
+    let mut unlisted: BTreeMap<TaskIndex, usize> = BTreeMap::new();
     for (_, at) in queues.iter().flat_map(|queue| &queue.entries).filter(|(_, at)| at.is_ordered) {
-        *unlisted.entry((at.task, at.is_unknown)).or_default() += 1;
+        *unlisted.entry(at.task).or_default() += 1;
     }
     let mut interleaved = Vec::new();
     while !queues.is_empty() {
@@ -77,13 +72,13 @@ pub(crate) fn interleave(sections: Vec<Section<'_>>) -> Vec<Section<'_>> {
             let mut listed = Vec::new();
             while let Some(&(index, at)) = entries.front() {
                 if at.is_ordered {
-                    let blocks = |(&(task, is_unknown), &count): (&(TaskIndex, bool), &usize)| {
-                        count > 0 && (is_unknown || at.is_unknown) && !own_tasks.contains(&task)
-                    };
-                    if unlisted.range(..(at.task, false)).any(blocks) {
+                    if unlisted.range(..at.task).any(|(task, _)| !own_tasks.contains(task)) {
                         break;
                     }
-                    unlisted.entry((at.task, at.is_unknown)).and_modify(|count| *count -= 1);
+                    unlisted.entry(at.task).and_modify(|count| *count -= 1);
+                    if unlisted.get(&at.task) == Some(&0) {
+                        unlisted.remove(&at.task);
+                    }
                 }
                 listed.push((index, at));
                 entries.pop_front();

@@ -2,11 +2,12 @@
 //! and changes are listed in order under their role and task. Adjacent results that are known only
 //! after apply share their reason.
 
+mod sharing;
+
 use super::certainty::Certainty;
 use super::order::{self, Position};
 use super::overview::{Overview, Part};
 use super::rendered::Rendered;
-use crate::similar_messages::normalize_for_grouping;
 use host::files::content::desired::{AS_DECLARED, is_displayed_digest};
 use indexmap::{IndexMap, IndexSet};
 use plan::causes::Cause;
@@ -47,13 +48,15 @@ pub(crate) struct TaskSummary<'a> {
     pub(crate) unknown: Option<Reason<'a>>,
     /// The rendered changes.
     pub(crate) rendered: Rendered,
+    /// True if the text lists one value for each host, as `{a|b}`.
+    pub(crate) has_alternatives: bool,
 }
 
 /// Why a result is known only after apply.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Reason<'a> {
     /// May be empty.
-    pub(crate) text: &'a str,
+    pub(crate) text: String,
     /// The earlier task that causes it.
     pub(crate) cause: Option<TaskLabel<'a>>,
 }
@@ -230,7 +233,7 @@ impl<'a> Outline<'a> {
             let summarize =
                 |host: &'a str| (host, self.summarize_host(host, overview, part, &render));
             let hosts = self.plan.hosts().into_iter().map(summarize);
-            let sections = Sections::of(generalize_host_names(hosts), |summary| summary.delegate);
+            let sections = Sections::of(sharing::generalize(hosts), |summary| summary.delegate);
             parts.push((part, sections));
         }
         let unchanged = unchanged_in_all(parts.iter().map(|(_, sections)| sections));
@@ -269,10 +272,11 @@ impl<'a> Outline<'a> {
                     delegate: row.delegate.as_deref(),
                     failed: row.failed,
                     unknown: row.is_unknown().then(|| Reason {
-                        text: row.reason.as_deref().unwrap_or_default(),
+                        text: row.reason.clone().unwrap_or_default(),
                         cause: self.certainty.cause_of(label, row),
                     }),
                     rendered: Rendered::default(),
+                    has_alternatives: false,
                 };
                 let position = Position::of((number, play), at, row);
                 let pieces = render(&summary, task, &selected).into_iter();
@@ -296,63 +300,6 @@ pub(crate) fn unchanged_in_all<'s, 'a: 's, T: 's>(
         .unwrap_or_default()
         .into_iter()
         .collect()
-}
-
-/// The indices of a summary: unchanged, and with the host's name replaced if it occurs.
-type SummaryIndices = (usize, Option<usize>);
-
-/// Replaces each host's name with `{{ inventory_hostname }}` if that lets more hosts share a
-/// summary.
-fn generalize_host_names<'a>(
-    summaries_by_host: impl Iterator<Item = (&'a str, Vec<(TaskSummary<'a>, Position)>)>,
-) -> impl Iterator<Item = (&'a str, Vec<(TaskSummary<'a>, Position)>)> {
-    // Store each summary once with its host count, since there may be thousands of hosts.
-    let mut summary_counts: IndexMap<TaskSummary<'a>, usize> = IndexMap::new();
-    let mut intern = |summary: TaskSummary<'a>| {
-        let entry = summary_counts.entry(summary);
-        let number = entry.index();
-        *entry.or_default() += 1;
-        number
-    };
-    let mut intern_both_forms = |host: &str, summary: TaskSummary<'a>| {
-        // In failures, such as for unreachable hosts, IP addresses are normalised too.
-        let rendered = if summary.failed {
-            Some(summary.rendered.map(|text| normalize_for_grouping(text, host)))
-        } else {
-            summary.rendered.replace_host_name(host)
-        };
-        let generalized = rendered.map(|rendered| intern(TaskSummary { rendered, ..summary }));
-        (intern(summary), generalized)
-    };
-    let hosts: Vec<(&str, Vec<(SummaryIndices, Position)>)> = summaries_by_host
-        .map(|(host, tasks)| {
-            (
-                host,
-                tasks
-                    .into_iter()
-                    .map(|(summary, at)| (intern_both_forms(host, summary), at))
-                    .collect(),
-            )
-        })
-        .collect();
-    hosts.into_iter().map(move |(host, tasks)| {
-        let choose_index = |(original, generalized): SummaryIndices| {
-            generalized
-                .filter(|generalized| summary_counts[*generalized] > summary_counts[original])
-                .unwrap_or(original)
-        };
-        (
-            host,
-            tasks
-                .into_iter()
-                .filter_map(|(task, at)| {
-                    summary_counts
-                        .get_index(choose_index(task))
-                        .map(|(summary, _)| (summary.clone(), at))
-                })
-                .collect(),
-        )
-    })
 }
 
 /// Returns the directory common to all task locations, which is the project's, if they are
@@ -464,6 +411,13 @@ pub(crate) fn is_argument_diff(change: &PlannedChange, field: &PlannedField) -> 
 pub(crate) fn multiline_script(change: &PlannedChange) -> Option<&str> {
     Some(change.name.as_str())
         .filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
+}
+
+/// Returns true for a program's digests if its versions are shown instead.
+pub(crate) fn is_replaced_by_versions(change: &PlannedChange, field: &PlannedField) -> bool {
+    field.name == "content"
+        && field.after.as_str().is_some_and(is_displayed_digest)
+        && change.fields.iter().any(|other| other.name == "version" && other.before != other.after)
 }
 
 /// Returns the verb with which reports name an action.

@@ -1,7 +1,7 @@
 //! What a report says about a plan as a whole: its origin, and its counts per host group.
 
 use super::review::{self, List, Prominence};
-use super::text::{summary, summary_counts};
+use super::text::{format_hosts_abbreviated, summary, summary_counts};
 use crate::similar_messages::normalize_for_grouping;
 use indexmap::{IndexMap, IndexSet};
 use plan::annotations::Annotations;
@@ -10,7 +10,7 @@ use plan::saved::{Extras, PlanOptions, SavedPlan};
 use plan::unreported::Unreported;
 use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
 use protocol::change::Action;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::LazyLock;
 use terminal::plural::pluralize;
 
@@ -27,7 +27,8 @@ static NO_ANNOTATIONS: LazyLock<Annotations> = LazyLock::new(Annotations::defaul
 pub struct Overview<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) annotations: &'a Annotations,
-    origin: Option<(&'a PlanOptions, &'a Extras)>,
+    command: Option<&'a PlanOptions>,
+    pub(crate) extras: Option<&'a Extras>,
 }
 
 /// A top-level division of a report: the commit's changes, the drift, or all changes together.
@@ -68,22 +69,49 @@ impl<'a> Overview<'a> {
         extras: &'a Extras,
         annotations: &'a Annotations,
     ) -> Overview<'a> {
-        Overview { plan: &saved.plan, annotations, origin: Some((&saved.command, extras)) }
+        Overview {
+            plan: &saved.plan,
+            annotations,
+            command: Some(&saved.command),
+            extras: Some(extras),
+        }
+    }
+
+    /// Creates the overview of a plan that is about to be applied.
+    #[doc(hidden)]
+    pub fn before_apply(
+        plan: &'a Plan,
+        extras: &'a Extras,
+        annotations: &'a Annotations,
+    ) -> Overview<'a> {
+        Overview { plan, annotations, command: None, extras: Some(extras) }
     }
 
     /// Creates the overview of a plan without its origin or annotations.
     pub(crate) fn of_plan(plan: &'a Plan) -> Overview<'a> {
-        Overview { plan, annotations: &NO_ANNOTATIONS, origin: None }
+        Overview { plan, annotations: &NO_ANNOTATIONS, command: None, extras: None }
     }
 
-    /// Returns the one-line summary. A diff has "no changes" only if no changed file may have effects.
+    /// Returns the one-line summary.
     pub(crate) fn title(&self) -> String {
-        if !self.annotations.is_diff {
-            return summary(self.plan);
-        }
+        if self.annotations.is_diff { self.title_with_changed_hosts() } else { summary(self.plan) }
+    }
+
+    /// Returns a summary that names or counts the hosts that change. A diff has "no changes" only if
+    /// no changed file may have effects.
+    pub(crate) fn title_with_changed_hosts(&self) -> String {
         let mut counts = summary_counts(self.plan);
-        let undeclared: usize = self.plan.left.iter().map(|left| left.resources.len()).sum();
-        counts.extend((undeclared > 0).then(|| format!("{undeclared} no longer declared")));
+        let undeclared = self.undeclared_by_hosts();
+        let undeclared_count: usize =
+            undeclared.iter().map(|(hosts, resources)| hosts.len() * resources.len()).sum();
+        counts.extend(
+            (undeclared_count > 0).then(|| format!("{undeclared_count} no longer declared")),
+        );
+        let mut hosts: IndexSet<&str> = counts_by_host(self.plan).into_keys().collect();
+        hosts.extend(undeclared.into_keys().flatten());
+        if let Some(last) = counts.last_mut().filter(|_| !hosts.is_empty()) {
+            *last += &format!(" on {}", self.describe_hosts(Vec::from_iter(hosts), false));
+        }
         counts.extend(self.annotations.review.iter().flat_map(review::title_counts));
         if counts.is_empty() {
             let files = self.annotations.review.iter().flat_map(|review| &review.files);
@@ -92,7 +120,35 @@ impl<'a> Overview<'a> {
                 count => format!("{} with effects", pluralize(count, "file")),
             });
         }
-        format!("Diff: {}, {}.", pluralize(self.plan.hosts().len(), "host"), counts.join(", "))
+        let label = if self.annotations.is_diff { "Diff" } else { "Plan" };
+        format!("{label}: {}.", counts.join(", "))
+    }
+
+    /// Names some hosts, or unless `names_all`, counts them if there are several. Placeholders are
+    /// never counted. The text is not escaped.
+    pub(crate) fn describe_hosts(&self, mut hosts: Vec<&str>, names_all: bool) -> String {
+        let Annotations { placeholder_hosts, role_platforms, .. } = self.annotations;
+        if !role_platforms.is_empty() {
+            let all: BTreeSet<&String> = role_platforms.values().collect();
+            let own: BTreeSet<&str> = hosts
+                .iter()
+                .map(|host| role_platforms.get(*host).map_or(*host, String::as_str))
+                .collect();
+            let suffix = if own.len() < all.len() { " only" } else { "" };
+            return Vec::from_iter(own).join(", ") + suffix;
+        }
+        let count = hosts.len();
+        hosts.retain(|host| placeholder_hosts.iter().all(|placeholder| placeholder != host));
+        let real = match hosts.len() {
+            0 => return "hosts of an inventory that was not read".to_owned(),
+            real_count if real_count > 1 && !names_all => format!("{real_count} hosts"),
+            _ => format_hosts_abbreviated(&hosts),
+        };
+        if hosts.len() < count {
+            real + " and on hosts of an inventory that was not read"
+        } else {
+            real
+        }
     }
 
     /// Returns the lists of a diff that belong in one part of the report.
@@ -103,7 +159,7 @@ impl<'a> Overview<'a> {
 
     /// Returns the labels and values that say what was planned. They are not escaped.
     pub(crate) fn origin_details(&self) -> Vec<(&'static str, String)> {
-        let Some((command, extras)) = self.origin else { return Vec::new() };
+        let Some((command, extras)) = self.command.zip(self.extras) else { return Vec::new() };
         let commits = &extras.commits;
         let mut applied: Vec<String> =
             commits.last_applied.iter().take(MAX_NAMED_COMMITS).map(ToString::to_string).collect();
@@ -144,16 +200,22 @@ impl<'a> Overview<'a> {
         if let Some(snapshot) = &self.annotations.snapshot {
             let age = format_age(snapshot.age_seconds);
             entries.push(("Snapshot", format!("{age} old ({})", snapshot.recorded_at)));
-        } else if self.annotations.is_diff {
+        } else if self.annotations.is_diff && self.annotations.role_platforms.is_empty() {
             entries.push(("Snapshot", "none, so facts are unknown".into()));
         }
-        entries.extend(self.annotations.review.iter().flat_map(review::scope_details));
+        if self.annotations.role_platforms.is_empty() {
+            entries.extend(self.annotations.review.iter().flat_map(review::scope_details));
+        } else {
+            let hosts: Vec<&str> =
+                self.annotations.role_platforms.keys().map(String::as_str).collect();
+            entries.push(("Placeholder hosts", hosts.join(", ")));
+        }
         entries
     }
 
     /// Returns the actions that tasks perform without reporting a change.
     pub(crate) fn unreported(&self) -> &'a [Unreported] {
-        self.origin.and_then(|(_, extras)| extras.unreported.as_deref()).unwrap_or_default()
+        self.extras.and_then(|extras| extras.unreported.as_deref()).unwrap_or_default()
     }
 
     /// Returns the parts of the report: the commit's changes and the drift, or one part for all.
@@ -259,6 +321,8 @@ impl<'a> Overview<'a> {
                 review.settings.iter().flat_map(|setting| &setting.hosts).map(String::as_str),
             );
         }
+        listed.extend(self.annotations.placeholder_hosts.iter().map(String::as_str));
+        listed.extend(self.annotations.role_platforms.keys().map(String::as_str));
         hosts.retain(|host| !listed.contains(*host));
         hosts
     }

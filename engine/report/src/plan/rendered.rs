@@ -1,10 +1,10 @@
 //! A task's rendered changes, by which hosts are grouped.
 //!
-//! The content of new files stays complete until the hosts are grouped. Otherwise files that differ
-//! only in their folded lines would be shown as one.
+//! Colours, line breaks and folding are added after the hosts are grouped. Otherwise a longer host
+//! name would set a host apart, and files that differ only in their folded lines would look the same.
 
 use super::new_content::NewContent;
-use crate::similar_messages::{HOSTNAME_PLACEHOLDER, replace_host_name};
+use protocol::change::Action;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Rendered {
@@ -15,8 +15,40 @@ pub(crate) struct Rendered {
 pub(crate) enum Block {
     /// Escaped text in the report's format.
     Text(String),
+    /// The first line of an entry in a text plan.
+    Line(Line),
+    /// The lines of a diff in a text plan, not yet escaped.
+    Diff(String),
     /// Not yet escaped.
     Content(NewContent),
+}
+
+/// A sign, and the escaped items that follow it, each with the separator before it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Line {
+    pub(crate) sign: Sign,
+    pub(crate) items: Vec<(&'static str, String)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Sign {
+    Change(Action),
+    /// A change that removes or replaces its resource.
+    Destruction(Action),
+    /// A task without a resource, whose result is known only after apply.
+    Task,
+    Failure,
+    ToleratedFailure,
+}
+
+impl Line {
+    pub(crate) fn new(sign: Sign, subject: String) -> Line {
+        Line { sign, items: vec![(" ", subject)] }
+    }
+
+    pub(crate) fn add(&mut self, separator: &'static str, item: impl Into<String>) {
+        self.items.push((separator, item.into()));
+    }
 }
 
 impl Rendered {
@@ -32,10 +64,15 @@ impl Rendered {
         self.blocks.extend(content.map(Block::Content));
     }
 
-    /// Returns a copy with `convert` applied to every string.
-    pub(crate) fn map(&self, convert: impl Fn(&str) -> String) -> Rendered {
+    /// Returns a copy with `convert` applied to every string, in order.
+    pub(crate) fn map(&self, mut convert: impl FnMut(&str) -> String) -> Rendered {
         let convert_block = |block: &Block| match block {
             Block::Text(text) => Block::Text(convert(text)),
+            Block::Diff(text) => Block::Diff(convert(text)),
+            Block::Line(Line { sign, items }) => {
+                let items = items.iter().map(|(separator, item)| (*separator, convert(item)));
+                Block::Line(Line { sign: *sign, items: items.collect() })
+            }
             Block::Content(NewContent { path, lines }) => {
                 Block::Content(NewContent { path: convert(path), lines: convert(lines) })
             }
@@ -43,19 +80,19 @@ impl Rendered {
         Rendered { blocks: self.blocks.iter().map(convert_block).collect() }
     }
 
-    /// Applies [`replace_host_name`] to all blocks together.
-    pub(crate) fn replace_host_name(&self, host: &str) -> Option<Rendered> {
-        if !self.contains(host) || self.contains(HOSTNAME_PLACEHOLDER) {
-            return None;
-        }
-        Some(self.map(|text| replace_host_name(text, host).unwrap_or_else(|| text.to_owned())))
-            .filter(|replaced| replaced != self)
+    pub(crate) fn contains(&self, part: &str) -> bool {
+        self.blocks.iter().any(|block| match block {
+            Block::Text(text) | Block::Diff(text) => text.contains(part),
+            Block::Line(line) => line.items.iter().any(|(_, item)| item.contains(part)),
+            Block::Content(content) => content.lines.contains(part),
+        })
     }
 
-    fn contains(&self, part: &str) -> bool {
-        self.blocks.iter().any(|block| match block {
-            Block::Text(text) => text.contains(part),
-            Block::Content(content) => content.lines.contains(part),
+    /// Returns the signs of the lines of a text plan.
+    pub(crate) fn signs(&self) -> impl Iterator<Item = Sign> {
+        self.blocks.iter().filter_map(|block| match block {
+            Block::Line(line) => Some(line.sign),
+            _ => None,
         })
     }
 }

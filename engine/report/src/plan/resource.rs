@@ -3,13 +3,16 @@
 
 use super::new_content::NewContent;
 use super::outline;
+use host::files::content::desired::{is_displayed_digest, parse_displayed_digest};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::Action;
+use protocol::model::format1::is_unknown;
 use terminal::escape;
 
 /// A line of changes.
 pub(super) struct ResourceLine<'a> {
     pub(super) action: Action,
+    pub(super) is_destructive: bool,
     pub(super) kind: &'a str,
     pub(super) names: Vec<&'a str>,
     /// A multi-line command, printed below the line.
@@ -34,11 +37,19 @@ pub(super) struct Attributes {
 
 impl Attributes {
     /// Formats a change's fields as short attributes, long attributes and diff lines.
-    /// `shows_context` keeps the context lines of diffs.
+    /// `shows_context` keeps the context lines of diffs, and digests.
     fn of(change: &PlannedChange, shows_context: bool) -> Attributes {
         let mut attributes = Attributes::default();
         for field in change.notable_fields() {
             let name = escape::escape_single_line(&field.name);
+            if let Some(size) = binary_content_size(field).filter(|_| !shows_context) {
+                if !outline::is_replaced_by_versions(change, field) {
+                    let label =
+                        if change.action == Action::Create { "size" } else { "new content of" };
+                    attributes.short.push(format!("{label} {}", format_size(size)));
+                }
+                continue;
+            }
             if let Some(content) = NewContent::of(change, field) {
                 attributes.new_content = Some(content);
                 continue;
@@ -91,6 +102,22 @@ impl Attributes {
     }
 }
 
+/// Returns the size of new content that a plan knows only by its digest, unless it replaces text.
+fn binary_content_size(field: &PlannedField) -> Option<u64> {
+    let replaces_text = field.before.as_str().is_some_and(|text| !is_displayed_digest(text))
+        && !is_unknown(&field.before);
+    let (_, size) = parse_displayed_digest(field.after.as_str()?)?;
+    (field.name == "content" && !replaces_text).then_some(size)
+}
+
+fn format_size(bytes: u64) -> String {
+    match bytes {
+        0..1024 => format!("{bytes} bytes"),
+        1024..1_048_576 => format!("{:.1} KiB", bytes as f64 / 1024.0),
+        _ => format!("{:.1} MiB", bytes as f64 / 1_048_576.0),
+    }
+}
+
 /// Appends a change to `lines`. It is merged into the last line if it concerns the same resource,
 /// or differs from it only by name.
 pub(super) fn add_change<'a>(
@@ -110,6 +137,7 @@ pub(super) fn add_change<'a>(
         && change.action != Action::Run
     {
         if last.names == [change.name.as_str()] {
+            last.is_destructive |= change.destruction().is_some();
             return last.attributes.extend(attributes);
         }
         if last.attributes == attributes
@@ -122,6 +150,7 @@ pub(super) fn add_change<'a>(
     let names = if script.is_some() { Vec::new() } else { vec![change.name.as_str()] };
     lines.push(ResourceLine {
         action: change.action,
+        is_destructive: change.destruction().is_some(),
         kind: &change.kind,
         names,
         script,

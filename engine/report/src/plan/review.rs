@@ -4,16 +4,14 @@ use super::text::format_hosts_abbreviated;
 use indexmap::{IndexMap, IndexSet};
 use plan::review::{
     ChangedFile, FileStatus, HostChange, HostChangeKind, Problem, RemovedCommand, Review, Scope,
-    SettingChange, VariableChange,
+    SettingChange,
 };
-use plan::unified_diff::unified_with_context;
 use terminal::plural::pluralize;
 
-/// The number of effects, tasks or causes that an item names. The others are counted.
+/// The number of tasks or causes that an item names. The others are counted.
 const MAX_NAMES: usize = 3;
 const MAX_GROUP_NAMES: usize = 10;
 const MAX_OLD_PROBLEMS: usize = 5;
-const MAX_VARIABLE_LINES: usize = 40;
 /// The number of files with the same reason that are named.
 const MAX_FILES_PER_ITEM: usize = 10;
 
@@ -107,12 +105,6 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
             review.removed_commands.iter().map(removed_command_item).collect(),
         ),
         (
-            "variables",
-            "Changed variables with unknown effects",
-            Normal,
-            review.variables.iter().map(variable_item).collect(),
-        ),
-        (
             "settings",
             "Changes to how tasks run",
             Normal,
@@ -121,30 +113,18 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
         (
             "unevaluated",
             "Files not evaluated",
-            Normal,
+            Footnote,
             items_by_reason(with_status(FileStatus::NotEvaluated)),
         ),
         (
             "partly-evaluated",
             "Files that may have more effects",
-            Normal,
+            Footnote,
             items_by_reason(
                 with_status(FileStatus::HasEffects).filter(|file| file.is_incomplete()),
             ),
         ),
-        ("causes", "Causes of unknowns", Normal, cause_items(review)),
-        (
-            "effects",
-            "Files with effects",
-            Footnote,
-            with_status(FileStatus::HasEffects).map(effects_item).collect(),
-        ),
-        (
-            "no-effects",
-            "Files without effects",
-            Footnote,
-            items_by_reason(with_status(FileStatus::NoEffects)),
-        ),
+        ("causes", "Causes of unknowns", Footnote, cause_items(review)),
         (
             "old-mistakes",
             "Mistakes that the base revision has too",
@@ -160,8 +140,6 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
 pub(crate) fn title_counts(review: &Review) -> Vec<String> {
     let (unevaluated, partial): (Vec<_>, Vec<_>) =
         review.unevaluated_files().partition(|file| file.status == FileStatus::NotEvaluated);
-    let variables: IndexSet<&String> =
-        review.variables.iter().map(|variable| &variable.name).collect();
     let hosts = |kind| {
         let changes = review.hosts.iter().filter(|change| change.kind == kind);
         changes.flat_map(|change| &change.hosts).collect::<IndexSet<_>>().len()
@@ -172,7 +150,6 @@ pub(crate) fn title_counts(review: &Review) -> Vec<String> {
         (hosts(HostChangeKind::Removed), "host", " removed"),
         (hosts(HostChangeKind::Regrouped), "host", " regrouped"),
         (review.removed_commands.len(), "command", " no longer run"),
-        (variables.len(), "variable", " changed"),
         (review.settings.len(), "setting", " changed"),
         (unevaluated.len(), "file", " not evaluated"),
         (partial.len(), "file", " partly evaluated"),
@@ -293,34 +270,11 @@ fn removed_command_item(command: &RemovedCommand) -> Item {
     Item { details: lines.collect(), ..item }
 }
 
-fn variable_item(VariableChange { name, before, after, hosts }: &VariableChange) -> Item {
-    if ![before, after].into_iter().flatten().any(|text| text.contains('\n')) {
-        return transition_item(name, [before, after], hosts);
-    }
-    let [old, new] = [before, after].map(|text| {
-        text.iter().flat_map(|text| [text.trim_end_matches('\n'), "\n"]).collect::<String>()
-    });
-    let diff = unified_with_context(&old, &new, 1);
-    let mut lines =
-        diff.lines().skip(1).map(|line| if line.starts_with('@') { " …" } else { line });
-    let mut details: Vec<String> =
-        lines.by_ref().take(MAX_VARIABLE_LINES).map(str::to_owned).collect();
-    let omitted = lines.count();
-    details.extend((omitted > 0).then(|| format!("and {}", pluralize(omitted, "more line"))));
-    Item { details, ..Item::of([Span::Code(name.clone()), Span::Fixed(" on "), hosts_span(hosts)]) }
-}
-
 fn setting_item(setting: &SettingChange) -> Item {
     let mut item =
         transition_item(&setting.name, [&setting.before, &setting.after], &setting.hosts);
     item.spans.extend((!setting.subjects.is_empty()).then_some(Span::Fixed(": ")));
     item.push_names(&setting.subjects, MAX_NAMES, Span::Message);
-    item
-}
-
-fn effects_item(file: &ChangedFile) -> Item {
-    let mut item = Item::of([Span::Code(file.path.clone()), Span::Fixed(": ")]);
-    item.push_names(&file.effects, MAX_NAMES, Span::Code);
     item
 }
 

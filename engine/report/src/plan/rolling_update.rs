@@ -1,7 +1,7 @@
 //! Describes rolling updates: the hosts in each wave, and the condition that stops the rollout.
 
 use super::markdown::format_host_ranges;
-use plan::{Plan, PlannedPlay};
+use plan::{Plan, PlannedPlay, PlannedResult};
 use playbook::short_name;
 use terminal::plural::pluralize;
 
@@ -20,14 +20,14 @@ pub(crate) struct Rollout {
 }
 
 impl Rollout {
-    /// Returns the heading `<play> runs in N waves`.
+    /// Returns the heading "Play `<name>` runs in N waves".
     pub(crate) fn title(&self) -> String {
         let count = self.waves.len();
-        format!("{} runs in {}", self.play, pluralize(count, "wave"))
+        format!("Play `{}` runs in {}", self.play, pluralize(count, "wave"))
     }
 }
 
-/// Returns the plays of a plan that run in waves (`serial` batches).
+/// Returns the plays of a plan that run in waves (`serial` batches), unless they have nothing to do.
 pub(crate) fn find_rollouts(plan: &Plan) -> Vec<Rollout> {
     let mut rollouts = Vec::new();
     let mut rest = plan.plays.as_slice();
@@ -37,7 +37,10 @@ pub(crate) fn find_rollouts(plan: &Plan) -> Vec<Rollout> {
             continue;
         };
         let count = wave.of.min(rest.len());
-        rollouts.push(describe_rollout(&rest[..count]));
+        let tasks = rest[..count].iter().flat_map(|play| &play.tasks);
+        if tasks.flat_map(|task| task.hosts.values()).any(PlannedResult::is_reportable) {
+            rollouts.push(describe_rollout(&rest[..count]));
+        }
         rest = &rest[count..];
     }
     rollouts
@@ -98,15 +101,15 @@ mod tests {
             wave: Some(SerialBatch { number, of: 2, most_failed }),
             ..PlannedPlay::default()
         };
-        let plays = vec![
-            PlannedPlay::default(),
-            play(1, &["web1"], Some(20.0)),
-            play(2, &["web2", "web3", "web4"], Some(20.0)),
-            play(1, &["db"], None),
-            play(2, &["other"], None),
+        let plays = [
+            [play(1, &["web1"], Some(20.0)), play(2, &["web2", "web3", "web4"], Some(20.0))],
+            [play(1, &["db"], None), play(2, &["other"], None)],
         ];
-        let descriptions: Vec<String> = find_rollouts(&Plan { plays, ..Plan::default() })
+        let idle = Plan { plays: plays.concat(), ..Plan::default() };
+        assert_eq!(find_rollouts(&idle), []);
+        let descriptions: Vec<String> = plays
             .iter()
+            .map(|waves| describe_rollout(waves))
             .map(|r| format!("{}: {} {}", r.play, r.waves.join("; "), r.stop_rule))
             .collect();
         assert_eq!(

@@ -2,13 +2,13 @@
 //! possible removals.
 
 use super::outline::format_machines;
-use super::text::format_hosts;
+use super::text::{Style, format_hosts};
 use indexmap::IndexSet;
 use plan::unreported::Unreported;
 use std::fmt::Write;
-use terminal::escape;
 use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;
+use terminal::{escape, wrap};
 
 const HEADING: &str = "Also runs, without reporting a change";
 const SKIPPED_HEADING: &str = "Skipped, unless an earlier step changes what its condition reads";
@@ -49,30 +49,39 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
 
 /// Renders the list as text. It is empty if there is nothing to list.
 pub fn render_text(entries: &[Unreported], host_count: usize, paint: Paint) -> String {
-    let sections = sections(entries).into_iter();
-    let mut out: String = sections
+    let text = render_sections(entries, host_count, Style { paint, ..Style::stdout(false) });
+    text.strip_suffix('\n').map(|text| format!("\n{text}")).unwrap_or_default()
+}
+
+/// Renders each part of the list as text, followed by a blank line.
+pub(super) fn render_sections(entries: &[Unreported], host_count: usize, style: Style) -> String {
+    let paint = style.paint;
+    let mut out: String = sections(entries)
+        .into_iter()
         .map(|(heading, entries)| text_section(heading, &entries, host_count, paint))
         .collect();
     let removals = Vec::from_iter(possible_removals(entries)).join(", ");
     if !removals.is_empty() {
         let heading = paint.bold(&format!("{REMOVALS_HEADING}:"));
-        let _ = writeln!(out, "\n{heading} {}", escape::escape_single_line(&removals));
+        let line = format!("{heading} {}", escape::escape_single_line(&removals));
+        let _ = writeln!(out, "{}\n", wrap::for_stdout(&line));
     }
     out
 }
 
 fn text_section(heading: &str, entries: &[&Unreported], host_count: usize, paint: Paint) -> String {
-    let mut out = format!("\n{}\n", paint.bold(&format!("{heading}:")));
+    let mut out = format!("{}\n", paint.bold(&format!("{heading}:")));
     for entry in entries {
         let (sign, action, task) = describe_entry(entry, host_count);
         let action = escape::escape_multiline(action.trim_end());
         let mut lines = action.lines();
         let comment = paint.dim(&format!("# {}", escape::escape_single_line(&task)));
-        let _ =
-            writeln!(out, "  {} {}  {comment}", paint.cyan(sign), lines.next().unwrap_or_default());
+        let first =
+            format!("  {} {}  {comment}", paint.cyan(sign), lines.next().unwrap_or_default());
+        let _ = writeln!(out, "{}", wrap::for_stdout(&first));
         lines.for_each(|line| _ = writeln!(out, "      {line}"));
     }
-    out
+    out + "\n"
 }
 
 /// Renders the list as folded Markdown sections of about `max_bytes` at most. Entries that do not

@@ -1,5 +1,8 @@
 //! Wraps a line of several items with a hanging indent.
 
+use crate::similar_messages::HOSTNAME_PLACEHOLDER;
+use std::io::IsTerminal;
+
 /// A line that wraps as items are appended.
 pub(crate) struct WrappedLine {
     text: String,
@@ -7,6 +10,7 @@ pub(crate) struct WrappedLine {
     /// The indentation of continuation lines.
     continuation_indent: usize,
     width: usize,
+    splits_items: bool,
 }
 
 impl WrappedLine {
@@ -24,22 +28,13 @@ impl WrappedLine {
             column: margin + words.chars().count(),
             continuation_indent,
             width,
+            splits_items: std::io::stdout().is_terminal(),
         }
     }
 
-    /// Appends `separator` and `words`, which are never split. If they do not fit, the
-    /// line wraps after the separator.
-    pub(crate) fn add(&mut self, separator: &str, words: &str) {
-        self.add_painted(separator, words, str::to_owned);
-    }
-
-    /// Appends a separator and unbreakable words like `add`, with the words coloured by `paint`.
-    pub(crate) fn add_painted(
-        &mut self,
-        separator: &str,
-        words: &str,
-        paint: impl Fn(&str) -> String,
-    ) {
+    /// Appends `separator` and `words`, which are not split. If they do not fit, the line wraps
+    /// after the separator.
+    fn add_painted(&mut self, separator: &str, words: &str, paint: impl Fn(&str) -> String) {
         let length = words.chars().count();
         // Leave room for a trailing comma.
         if self.column + separator.len() + length >= self.width
@@ -77,10 +72,52 @@ impl WrappedLine {
             self.wrap();
             separator = "";
         }
-        for word in sentence.split(' ') {
-            self.add_painted(separator, word, &paint);
-            separator = " ";
+        self.add_words(separator, sentence, paint);
+    }
+
+    /// Appends a sentence, and breaks it wherever the line is full.
+    pub(crate) fn add_words(
+        &mut self,
+        separator: &str,
+        text: &str,
+        paint: impl Fn(&str) -> String,
+    ) {
+        let (mut separator, mut rest) = (separator, text);
+        loop {
+            let (word, after) = rest.split_at(word_len(rest));
+            self.add_word(separator, word, &paint);
+            let Some(after) = after.strip_prefix(' ') else { return };
+            (separator, rest) = (" ", after);
         }
+    }
+
+    /// Appends a name or an attribute. It is split only on a terminal, which would otherwise break
+    /// it in the middle of a word. In a file it stays whole, so that it can be searched for.
+    pub(crate) fn add_item(&mut self, separator: &str, item: &str, paint: impl Fn(&str) -> String) {
+        let fits = self.continuation_indent + item.chars().count() < self.width;
+        let is_first = self.column <= self.continuation_indent;
+        let fits_here = self.column + separator.len() + item.chars().count() <= self.width;
+        if !self.splits_items || fits_here || fits && !is_first {
+            self.add_painted(separator, item, paint);
+        } else {
+            self.add_words(separator, item, paint);
+        }
+    }
+
+    /// Appends a word. On a terminal, a path that is longer than a line is broken after a slash.
+    fn add_word(&mut self, separator: &str, word: &str, paint: &impl Fn(&str) -> String) {
+        if !self.splits_items || self.continuation_indent + word.chars().count() < self.width {
+            return self.add_painted(separator, word, paint);
+        }
+        let mut separator = separator;
+        for part in word.split_inclusive('/') {
+            self.add_painted(std::mem::take(&mut separator), part, paint);
+        }
+    }
+
+    /// Returns true if `text` fits on the current line after two spaces.
+    pub(crate) fn has_room_for(&self, text: &str) -> bool {
+        self.column + 2 + text.chars().count() < self.width
     }
 
     /// Returns the finished text with a final newline.
@@ -89,15 +126,37 @@ impl WrappedLine {
     }
 }
 
+/// Returns the length in bytes of the first word. The placeholder for a host's name is not split.
+fn word_len(text: &str) -> usize {
+    let mut at = 0;
+    while let Some(character) = text[at..].chars().next().filter(|character| *character != ' ') {
+        let is_placeholder = text[at..].starts_with(HOSTNAME_PLACEHOLDER);
+        at += if is_placeholder { HOSTNAME_PLACEHOLDER.len() } else { character.len_utf8() };
+    }
+    at
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
+    fn a_terminal_breaks_a_long_path_only_after_a_slash() {
+        let lay_out = |splits_items| {
+            let mut line =
+                WrappedLine { splits_items, ..WrappedLine::new(2, "+", str::to_owned, 6, 24) };
+            line.add_item(" ", "file /srv/validator/config/genesis.json", str::to_owned);
+            line.finish()
+        };
+        assert_eq!(lay_out(true), "  + file /srv/\n      validator/config/\n      genesis.json\n");
+        assert_eq!(lay_out(false), "  + file /srv/validator/config/genesis.json\n");
+    }
+
+    #[test]
     fn words_stay_whole() {
         let mut line = WrappedLine::new(2, "+ package", str::to_owned, 4, 20);
         for (at, word) in ["one 1", "two 2", "a-very-long-name 12345", "x"].iter().enumerate() {
-            line.add(if at == 0 { " " } else { ", " }, word);
+            line.add_painted(if at == 0 { " " } else { ", " }, word, str::to_owned);
         }
         assert_eq!(
             line.finish(),

@@ -10,6 +10,7 @@ pub(crate) mod environment;
 pub(crate) mod external;
 pub(crate) mod http;
 pub(crate) mod journal;
+mod live_output;
 pub(crate) mod placeholder;
 mod possible_removals;
 pub(crate) mod python_choice;

@@ -13,6 +13,7 @@ pub(crate) mod loops;
 pub(crate) mod retries;
 mod skipped;
 pub(crate) mod statistics;
+mod undefined;
 pub(crate) mod unknown;
 
 use crate::apply::action;
@@ -401,6 +402,7 @@ impl TaskContext<'_> {
             self.discard_checked_changes(&mut outcome);
         }
         self.mark_failure_unknown(scope, &mut outcome);
+        undefined::point_to_unused_file(self.run, &mut outcome);
         // Only a result that a host has returned names its delegate already.
         let is_reported =
             !outcome.changes.is_empty() || !matches!(outcome.status, Status::Ok | Status::Skipped);

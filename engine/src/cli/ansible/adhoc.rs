@@ -151,11 +151,10 @@ impl AdHocOptions {
     fn execute(
         &self,
         session: &Session,
-        one_line: bool,
+        output: MinimalOutput,
         tree: Option<&Path>,
     ) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
-        let output = MinimalOutput::new(self.one_line || one_line, self.diff)
-            .with_diff_context(Config::read().diff_context());
+        let output = output.with_diff_context(Config::read().diff_context());
         let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(output)];
         if let Some(directory) = tree.filter(|_| !self.list_hosts) {
             observers.push(Arc::new(Tree::of(directory).map_err(|error| vec![*error])?));
@@ -198,9 +197,11 @@ impl RunTask {
         };
         let mut session = self.options.open_session("engine run", None, task, false)?;
         session.disable_ledger();
+        let AdHocOptions { one_line, diff, .. } = self.options;
+        let output = MinimalOutput::new(one_line, diff);
         Ok(self
             .options
-            .execute(&session, false, None)?
+            .execute(&session, if one_line { output } else { output.with_live_output() }, None)?
             .map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::run_exit_code(&run)))
     }
 }
@@ -286,7 +287,12 @@ impl AdHoc {
             session.flush_cache();
         }
         let setting = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback");
-        self.options.execute(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
+        let one_line = self.options.one_line || setting.as_deref() == Some("oneline");
+        self.options.execute(
+            &session,
+            MinimalOutput::new(one_line, self.options.diff),
+            self.tree.as_deref(),
+        )
     }
 
     /// Builds the playbook task as JSON from a module and its `-a` string, adding `async` and

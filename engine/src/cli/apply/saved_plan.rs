@@ -3,7 +3,6 @@
 use super::{Apply, Approval, ApprovedPlan};
 use crate::cli::confirm::{ask_confirmation, confirm_plan};
 use crate::cli::exit::CommandResult;
-use crate::cli::plan::{format_allowance, format_commit_line};
 use crate::cli::saved::{self, ValidatedPlan};
 use crate::cli::setup::options::PruneOptions;
 use crate::cli::undo;
@@ -12,6 +11,7 @@ use language::diagnostic::{
 };
 use language::files::trust::distrust_reason;
 use plan::saved::{Extras, SavedPlan, is_saved_plan};
+use report::plan::overview::Overview;
 use report::plan::text;
 use run::apply::PruneSettings;
 use std::path::{Path, PathBuf};
@@ -125,16 +125,10 @@ impl Apply {
         if self.needs_confirmation() {
             let summary = undo.as_ref().map(|(_, summary)| summary);
             print(&summary.map(undo::format_heading).unwrap_or_default());
-            print(&(text::render(&plan, Paint::stdout()) + &format_commit_line(&extras)));
+            let overview = Overview::before_apply(&plan, &extras, &annotations);
+            print(&text::render_unfolded(&overview, session.verbosity > 0));
             print(&summary.map(undo::format_summary).unwrap_or_default());
-            if !session.is_strict() {
-                print(&format_allowance(&annotations));
-            }
-            if !confirm_plan(
-                "Apply these changes?",
-                &plan,
-                extras.unreported.as_deref().unwrap_or_default(),
-            )? {
+            if !confirm_plan("Apply these changes?", &plan, &[])? {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }

@@ -9,7 +9,7 @@ use language::unstable::offline::{Cause, CauseKind, FileUse};
 use plan::review::{ChangedFile, FileStatus, HostChange};
 use run::declarations::Effect;
 use std::collections::{BTreeSet, HashSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// What has become of the changed files.
 #[derive(Default)]
@@ -114,6 +114,13 @@ pub(super) fn account(
             Some(file.reason.to_owned())
         } else if note.owner.as_ref().is_some_and(is_removed_host) {
             None
+        } else if compared.iter().any(|scope| {
+            affects_unselected_task(scope, &workspace.checkout.join(path), note, effects.is_empty())
+        }) {
+            Some(
+                "the change affects tasks with the tag `never`; to evaluate them, pass `--tags`"
+                    .to_owned(),
+            )
         } else if let Some(cause) = cause.filter(|cause| cause.kind == CauseKind::Role) {
             // Every missing role of a play can read all its variables, so `cause` is an arbitrary one.
             let is_related = |role: &&Cause| {
@@ -216,6 +223,26 @@ pub(super) fn account(
         });
     }
     accounts
+}
+
+/// Returns true if a task that the tag `never` has left out was edited in this file, or names one of its
+/// changed variables. A task that only the base revision leaves out may run now, and has effects then.
+fn affects_unselected_task(
+    scope: &ComparedScope<'_>,
+    file: &Path,
+    note: &FileNote,
+    has_no_effects: bool,
+) -> bool {
+    let [old, new] = scope.summaries.each_ref().map(|summary| &summary.findings.unselected);
+    let no_tasks = BTreeSet::new();
+    let [before, after] = [old, new].map(|tasks| tasks.get(file).unwrap_or(&no_tasks));
+    let mut words = new
+        .values()
+        .flatten()
+        .flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '_'));
+    !after.is_subset(before)
+        || has_no_effects && before != after
+        || words.any(|word| note.variables.values().any(|it| it.dependents.contains(word)))
 }
 
 /// Returns the changed variables of a file that its `effects` may not show in full.

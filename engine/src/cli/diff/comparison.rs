@@ -8,7 +8,7 @@ use super::scope::ComparedScope;
 use super::survey::{Discovery, Revision, SurveyRequest};
 use super::tree::{RevisionTree, contains_dependencies, normalize};
 use super::workspace::{BASE, HEAD, Workspace};
-use super::{accounting, base, decrypted};
+use super::{accounting, base, decrypted, role_placeholders};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::annotations::Base;
@@ -114,6 +114,14 @@ impl Revisions {
         if !plaintexts.is_empty() {
             survey = run_survey()?;
         }
+        let mut role_platforms = Default::default();
+        if !survey.standalone_roles.is_empty() {
+            let placeholders =
+                role_placeholders::add(&mut workspace, &mut survey).map_err(system_error)?;
+            let path = scratch.join("placeholders.json");
+            placeholders.snapshot.write(&path)?;
+            (workspace.request.snapshot, role_platforms) = (Some(path), placeholders.families);
+        }
         workspace.request.changed_variables = survey.changed_variables(&project);
         let scopes = survey
             .scopes
@@ -121,7 +129,8 @@ impl Revisions {
             .map(|scope| ComparedScope::new(&workspace, &survey, scope, &base.revision));
         let mut scopes = scopes.collect::<io::Result<Vec<_>>>().map_err(system_error)?;
         if scopes.is_empty() {
-            let error = Diagnostic::input("found no playbook among the files that git tracks");
+            let error =
+                Diagnostic::input("found no playbook or role among the files that git tracks");
             let error = error.hint("pass a playbook, or add it with `git add`");
             return Err(decrypted::errors_before(&plaintexts, error));
         }
@@ -143,6 +152,7 @@ impl Revisions {
         let accounts = accounting::account(&workspace, &survey, &scopes);
         let mut outcome =
             Outcome::combine(base, self.root(), scopes, accounts, survey.is_discovered);
+        outcome.project.role_platforms = role_platforms;
         decrypted::add_to_review(&plaintexts, &mut outcome.review);
         Ok(outcome)
     }

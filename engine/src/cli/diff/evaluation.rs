@@ -35,11 +35,11 @@ impl Observer for RunObserver {
         if matches!(event, Event::PlayStarted { .. }) {
             self.has_plays.store(true, Ordering::Relaxed);
         }
-        if let Event::Warning { text, problem: Some(problem) } = event
-            && self.prints_warnings
-            && lock(&self.printed).insert(text.clone())
-        {
-            eprint(&problem.render_warning(false));
+        if let Event::Warning { text, problem: Some(problem) } = event {
+            offline::record_warning(problem);
+            if self.prints_warnings && lock(&self.printed).insert(text.clone()) {
+                eprint(&problem.render_warning(false));
+            }
         }
     }
 
@@ -75,7 +75,9 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     for (name, source, groups) in snapshot.iter().flat_map(Snapshot::hosts) {
         stand_ins.recorded.push((name.to_owned(), source.to_owned(), groups.to_vec()));
     }
+    stand_ins.stand_for_role_callers = !request.own_roles.is_empty();
     stand_ins.install();
+    offline::set_own_roles(std::mem::take(&mut request.own_roles));
     if request.assumes_variables {
         offline::assume_project_variables();
     }
@@ -129,6 +131,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
 /// Returns a revision's inventory sources, playbooks, groups and protected resources.
 fn summarize(session: &Session) -> ProjectSummary {
     let (inventory, _) = session.inventory_and_limit();
+    inventory.warnings.iter().for_each(offline::record_warning);
     // Playbooks in the same directory have the same variable files.
     let (mut playbooks, mut directories) = (session.playbooks.clone(), HashSet::new());
     playbooks.retain(|path| directories.insert(path.with_file_name("")));
@@ -138,11 +141,11 @@ fn summarize(session: &Session) -> ProjectSummary {
         Err(errors) => errors.into_iter().next().map(|error| (host.clone(), Err(error.summary))),
     };
     let groups = inventory.groups.keys().filter(|group| *group != "all");
-    let hosts =
-        inventory.hosts.iter().filter(|(_, host)| !host.vars.contains_key(PLACEHOLDER_SOURCE));
-    let hosts: Vec<String> = hosts.map(|(name, _)| name.clone()).collect();
+    let is_placeholder =
+        |name: &String| inventory.hosts[name].vars.contains_key(PLACEHOLDER_SOURCE);
+    let (placeholders, hosts) = inventory.hosts.keys().cloned().partition(is_placeholder);
     ProjectSummary {
-        has_placeholders: hosts.len() < inventory.hosts.len(),
+        placeholders,
         hosts: Some(hosts),
         sources: session.inventory_sources.clone(),
         playbooks: session.playbooks.clone(),

@@ -29,7 +29,7 @@ pub(super) fn compare(
         return Vec::new();
     };
     // The hosts may only have moved to or from a source that cannot be read.
-    if base.has_placeholders != head.has_placeholders {
+    if base.placeholders.is_empty() != head.placeholders.is_empty() {
         return Vec::new();
     }
     let (mut changes, no_groups) = (IndexMap::<_, Vec<String>>::new(), BTreeSet::new());

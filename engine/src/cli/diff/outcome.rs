@@ -67,6 +67,7 @@ impl Outcome {
                 project.groups.entry(group).or_default().extend(hosts);
             }
             project.protections.extend(summary.protections);
+            project.placeholders.extend(summary.placeholders);
             new_problems.extend(scope.new_problems);
             old_problems.extend(scope.old_problems);
             review.settings.append(&mut scope.comparison.settings);

@@ -10,6 +10,7 @@ use language::vault::VaultPassword;
 use protocol::protection::Protection;
 use run::declarations::ChangedVariables;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 /// The options with which both revisions are evaluated. It is sent on standard input, because it may
@@ -47,6 +48,8 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) targets: Vec<Target>,
     /// True if the revision has none of the playbooks, so that only its hosts and groups are wanted.
     pub(super) reads_only_inventory: bool,
+    /// In a repository of roles: their directories, by the names under which they are used.
+    pub(super) own_roles: BTreeMap<String, PathBuf>,
     /// If set, the process surveys both revisions instead of evaluating one.
     pub(super) survey: Option<SurveyRequest>,
 }
@@ -86,6 +89,7 @@ impl EvaluationRequest {
             assumes_variables: false,
             targets: Vec::new(),
             reads_only_inventory: false,
+            own_roles: BTreeMap::new(),
             survey: None,
         }
     }
@@ -127,8 +131,10 @@ pub(super) struct ProjectSummary {
     pub(super) playbooks: Vec<PathBuf>,
     /// The hosts, without placeholders. `None` if the inventory was not read.
     pub(super) hosts: Option<Vec<String>>,
-    /// True if placeholders stand for the hosts of a source that cannot be read.
-    pub(super) has_placeholders: bool,
+    /// The placeholders for the hosts of sources that cannot be read.
+    pub(super) placeholders: Vec<String>,
+    /// In a repository of roles: the OS family of each made-up host.
+    pub(super) role_platforms: BTreeMap<String, String>,
     /// The hosts of each group except `all`.
     pub(super) groups: IndexMap<String, Vec<String>>,
     /// What is protected on each host, or why that cannot be read.

@@ -132,6 +132,15 @@ impl<'a> ComparedScope<'a> {
         comparison.plan.warnings.extend(new.findings.assumed_directories.iter().map(|path| {
 format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link in the repository leads there", resolve(path).display())
 }));
+        if is_base_opened {
+            let (warnings, _) = mistakes::partition(&old.findings.warnings, &new.findings.warnings);
+            comparison.plan.warnings.extend(warnings.into_iter().map(|warning| {
+                match mistakes::to_problem(warning, workspace.checkout) {
+                    Problem { place, summary, .. } if place.is_empty() => summary,
+                    Problem { place, summary, .. } => format!("`{place}`: {summary}"),
+                }
+            }));
+        }
         let [new_problems, old_problems] = [new_mistakes, old_mistakes].map(|found| {
             found
                 .into_iter()
@@ -182,7 +191,7 @@ format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link
             .iter_mut()
             .flat_map(|command| &mut command.hosts)
             .for_each(qualify);
-        summary.groups.values_mut().flatten().for_each(qualify);
+        summary.groups.values_mut().flatten().chain(&mut summary.placeholders).for_each(qualify);
         summary.protections =
             summary.protections.drain(..).map(|(host, rules)| (qualified(host), rules)).collect();
     }

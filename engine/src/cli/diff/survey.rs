@@ -10,6 +10,7 @@ mod plaintexts;
 mod projects;
 mod reach;
 mod references;
+mod roles;
 mod targets;
 
 use crate::cli::diff::tree::normalize;
@@ -20,6 +21,7 @@ use inventory::{Inventory, ReadOptions};
 use layout::Owner;
 pub(super) use plaintexts::Plaintext;
 use reach::{Playbooks, Reach, Tracer};
+pub(super) use roles::StandaloneRole;
 use run::declarations::ChangedVariables;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -74,6 +76,8 @@ pub(super) struct Survey {
     pub(super) files: BTreeMap<PathBuf, FileNote>,
     /// The secrets that must be masked before the revisions are surveyed again and evaluated.
     pub(super) plaintexts: Vec<Plaintext>,
+    /// The roles of a repository that has no project to use them.
+    pub(super) standalone_roles: Vec<StandaloneRole>,
 }
 
 impl Survey {
@@ -173,6 +177,15 @@ impl Revision {
         )
     }
 
+    /// Parses a YAML file, whichever of the two extensions it has.
+    fn parse(&self, stem: &Path) -> Option<(PathBuf, language::yaml::Node)> {
+        ["yml", "yaml"].iter().find_map(|extension| {
+            let path = stem.with_extension(extension);
+            let root = references::parse(&path, &self.read(&path)?)?;
+            Some((path, root))
+        })
+    }
+
     /// Returns where a path that is meant for the evaluation is now.
     fn locate(&self, path: &Path) -> PathBuf {
         path.strip_prefix(&self.evaluated_at)
@@ -260,7 +273,13 @@ impl SurveyRequest {
             }
         }
         let plaintexts = plaintexts::find(&self.revisions, &self.changed);
-        Survey { scopes, is_discovered, files, plaintexts }
+        let is_unspecified =
+            is_discovered && self.inventory.is_empty() && self.playbooks.is_empty();
+        let has_project = !scopes.is_empty()
+            && !(inventory_files[1].is_empty() && roles::is_published(&self.revisions[1]));
+        let standalone_roles =
+            if is_unspecified && !has_project { roles::find(self) } else { Vec::new() };
+        Survey { scopes, is_discovered, files, plaintexts, standalone_roles }
     }
 
     /// Adds the changed variables of an inventory file, if it can be read on its own.

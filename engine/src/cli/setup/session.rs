@@ -155,6 +155,11 @@ impl Session {
         self.run_options.call_log.as_ref().map(|log| log.causes.take(plan)).unwrap_or_default()
     }
 
+    /// Returns the paths of the planned tasks with `throttle`, if they were logged.
+    pub(crate) fn throttled_tasks(&self) -> Option<std::collections::HashSet<Arc<str>>> {
+        self.run_options.call_log.as_ref().map(|log| language::locks::lock(&log.throttled).clone())
+    }
+
     /// Enables the planning options that are set. Call this before `set_fingerprinter`.
     pub(crate) fn enable_planning_options(&mut self, options: &PlanningOptions) {
         self.run_options.observes |= options.observe;

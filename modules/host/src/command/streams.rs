@@ -1,6 +1,7 @@
 //! Watches a program's output and exit together, so that everything it wrote before exiting is
 //! captured, however busy the host is.
 
+use super::follower::Follower;
 use super::{ChildProcesses, MAX_OUTPUT_BYTES, TERMINATION_GRACE};
 use crate::calls::open_pidfd;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -71,6 +72,7 @@ impl Stream {
 pub(super) struct Streams {
     pub(super) out: Stream,
     pub(super) err: Stream,
+    pub(super) follower: Option<Follower>,
     buffer: Vec<u8>,
 }
 
@@ -80,6 +82,7 @@ impl Streams {
         Ok(Streams {
             out: Stream::of(child.stdout.take())?,
             err: Stream::of(child.stderr.take())?,
+            follower: None,
             buffer: vec![0; 64 << 10],
         })
     }
@@ -89,6 +92,7 @@ impl Streams {
         Ok(Streams {
             out: Stream::of(Some(out))?,
             err: Stream::of(Some(err))?,
+            follower: None,
             buffer: vec![0; 64 << 10],
         })
     }
@@ -135,9 +139,13 @@ impl Streams {
                 None => deadline,
                 Some(signalled_at) => Some(signalled_at + TERMINATION_GRACE),
             };
-            let time_left = next_signal_at.map_or(poll_interval, |next| {
+            let mut time_left = next_signal_at.map_or(poll_interval, |next| {
                 next.saturating_duration_since(Instant::now()).min(poll_interval)
             });
+            if let Some(follower) = &mut self.follower {
+                follower.update([&self.out.captured, &self.err.captured]);
+                time_left = time_left.min(follower.time_until_due());
+            }
             self.wait(exit_fd, time_left)?;
             if exit_fd.is_none() {
                 poll_interval = (poll_interval * 2).min(Duration::from_millis(20));
@@ -162,6 +170,9 @@ impl Streams {
             && self.wait(None, TRAILING_OUTPUT_TIMEOUT)?
         {
             self.read();
+        }
+        if let Some(follower) = &mut self.follower {
+            follower.finish([&self.out.captured, &self.err.captured]);
         }
         self.out.discard_in_background();
         self.err.discard_in_background();

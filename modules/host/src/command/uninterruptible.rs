@@ -3,6 +3,7 @@
 
 mod relay;
 
+use super::follower::Follower;
 use super::{
     ChildProcesses, Command, CommandContext, MAX_OUTPUT_BYTES, Output, RunningProgram,
     io_error_message, systemd_scope,
@@ -121,6 +122,7 @@ pub(super) struct StartedProgram {
     child: Child,
     /// The program's stdout and stderr.
     output_files: [OutputFile; 2],
+    follower: Option<Follower>,
     started_at: Instant,
 }
 
@@ -148,7 +150,8 @@ pub(super) fn start(
     let child =
         super::start(command, context, None, Some(files)).map_err(ModuleError::mark_not_started)?;
     run_lock::add_child_holder(child.id(), command.argv.first().map_or("", String::as_str));
-    Ok(StartedProgram { child, output_files, started_at: Instant::now() })
+    let follower = context.children.follower_for(command);
+    Ok(StartedProgram { child, output_files, follower, started_at: Instant::now() })
 }
 
 impl StartedProgram {
@@ -169,7 +172,7 @@ impl StartedProgram {
                 io_error_message(&e)
             ))
         })?;
-        let StartedProgram { mut child, output_files: [out, err], started_at } = self;
+        let StartedProgram { mut child, output_files: [out, err], started_at, .. } = self;
         let id = child.id();
         let code = status.map_or(0, |status| {
             status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
@@ -231,6 +234,10 @@ impl StartedProgram {
                 relays.for_each(|relay| relay.finish(exited_at));
             }
             self.output_files.iter_mut().for_each(|output_file| output_file.drain(&mut buffer));
+            if let Some(follower) = &mut self.follower {
+                let captured = self.output_files.each_ref().map(|file| &file.captured[..]);
+                if status.is_some() { follower.finish(captured) } else { follower.update(captured) }
+            }
             if status.is_some() {
                 self.output_files.iter().for_each(OutputFile::seal);
                 return Ok(status);

@@ -7,6 +7,8 @@ use super::metadata::default_acl::grants_everyone;
 use super::metadata::xattrs::{self, ACCESS_ACL};
 use super::{Stat, system};
 use crate::Host;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use protocol::change::{Change, Field};
 use protocol::unstable::withheld::{
     NOT_SHOWN, withhold_content, withhold_field, withhold_lines, withhold_strings,
@@ -147,8 +149,25 @@ fn plain_text(value: &Value) -> Option<&str> {
 fn withhold_replaced_lines(field: &mut Field) {
     let Some(before) = plain_text(&field.before) else { return };
     let kept: HashSet<&str> = field.after.as_str().unwrap_or_default().split('\n').collect();
-    field.before =
-        withhold_lines(before, |line| if kept.contains(line) { line } else { NOT_SHOWN }.into());
+    let show = |line: &str| if kept.contains(line) { line.into() } else { show_removed_line(line) };
+    field.before = withhold_lines(before, show);
+}
+
+/// Withholds a removed line, except for an SSH public key: a reviewer must see whose access ends.
+/// The key's options may contain a secret.
+fn show_removed_line(line: &str) -> String {
+    let words: Vec<&str> = line.split(' ').collect();
+    let is_key = |pair: &[&str]| {
+        // A key's data begins with the length and the name of its type.
+        let data = STANDARD.decode(pair[1]).unwrap_or_default();
+        let name = data.strip_prefix(&(pair[0].len() as u32).to_be_bytes());
+        !pair[0].is_empty() && name.is_some_and(|name| name.starts_with(pair[0].as_bytes()))
+    };
+    match words.windows(2).position(is_key) {
+        Some(0) => line.to_owned(),
+        Some(start) => format!("{NOT_SHOWN} {}", words[start..].join(" ")),
+        None => NOT_SHOWN.to_owned(),
+    }
 }
 
 fn withhold_undeclared(field: &mut Field, args: &Map) {
@@ -173,8 +192,10 @@ fn withhold_undeclared(field: &mut Field, args: &Map) {
     let show = |line: &str| {
         if declared.contains(line.trim()) {
             line.to_owned()
-        } else if old.contains(line) {
+        } else if old.contains(line) && new.contains(line) {
             NOT_SHOWN.to_owned()
+        } else if old.contains(line) {
+            show_removed_line(line)
         } else {
             let parts = line.split(' ');
             let parts =

@@ -288,6 +288,12 @@ impl Files<'_> {
                 ))),
             };
         }
+        // An earlier task has taken this directory for granted.
+        if self.has_planned_entries(resolved) {
+            let cause = self.host.overlay.may_affect(Read::Target(resolved));
+            let creator = cause.map_or("an earlier task", |cause| cause.description).to_owned();
+            return self.assumed_stat(resolved, &creator);
+        }
         let assumption = self.host.assumptions.as_ref().map(|assumptions| assumptions.assumption);
         let read = if self.host.edits_files() || assumption == Some(Assumption::There) {
             Read::Target(resolved)

@@ -202,6 +202,7 @@ impl From<messages::Request> for Request {
             conditional_task: None,
             is_only_checked: false,
             summarises_trees: false,
+            live_output: None,
             is_result_unused: request.unseen,
             queue_position: request.turn,
             access_backup_id: request.access,
@@ -330,6 +331,7 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
         }
         // No released message asks for this.
         FromAgent::Handlers(_)
+        | FromAgent::Output(..)
         | FromAgent::ClaimArchives(_)
         | FromAgent::ShareArchive(..)
         | FromAgent::NeedArchive(_) => return Vec::new(),

@@ -140,6 +140,10 @@ impl Properties {
         Properties { informational_fields: &[FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD], ..self }
     }
 
+    const fn shows_version(self) -> Properties {
+        Properties { informational_fields: &["version"], ..self }
+    }
+
     const fn times(self, time_fields: &'static [&'static str]) -> Properties {
         Properties { time_fields, ..self }
     }

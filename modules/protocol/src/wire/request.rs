@@ -1,6 +1,6 @@
 //! The controller's request to run a module, or another operation on a host.
 
-use super::{Encoded, HandlerOwner, Notifier};
+use super::{Encoded, HandlerOwner, LiveOutput, Notifier};
 use crate::change::{Change, ResourcePattern};
 use crate::ledger::{Task, TaskMetadata};
 use crate::messages::{
@@ -146,6 +146,9 @@ pub struct Request {
     /// have discarded their results.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub are_probes_outdated: bool,
+    /// Set if the output of slow programs is reported while they run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live_output: Option<LiveOutput>,
 }
 
 /// What a request does.
@@ -308,6 +311,7 @@ impl Request {
             targets: None,
             step: None,
             are_probes_outdated: false,
+            live_output: None,
         }
     }
 

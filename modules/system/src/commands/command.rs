@@ -70,6 +70,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.warn.is_some() {
         host.warn(WARN_REMOVED_MESSAGE.to_string());
     }
+    if let Some(operator) = shell_operator(args, &argv) {
+        host.warn(format!(
+            "`command` passes `{operator}` to the program as an argument: use `shell`, or quote it if that is intended"
+        ));
+    }
     let chdir = args.chdir.as_deref().map(|d| host.expand_home(d));
     let conditions = SkipConditions {
         creates: args.creates.as_deref(),
@@ -90,6 +95,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let command = Command { cwd: chdir, stdin, of_task: true, ..Command::new(argv) };
     run_and_report(host, reported_cmd.clone(), args.strip_empty_ends, COMMAND_FAILED, |host| {
         host.run_task_command(&command, &reported_cmd)
+    })
+}
+
+/// Returns an unquoted word of the command line that only a shell would interpret.
+fn shell_operator<'a>(args: &Args, argv: &'a [String]) -> Option<&'a str> {
+    let line = args.cmd.as_ref().or(args.raw_line())?;
+    argv.iter().map(String::as_str).find(|word| {
+        matches!(*word, "|" | "||" | "&&" | "<" | ">" | ">>" | "2>&1")
+            && line.split_whitespace().any(|written| written == *word)
     })
 }
 

@@ -10,6 +10,9 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+/// How long a port may stay closed before the services that the run has started are checked.
+const SERVICE_CHECK_DELAY: Duration = Duration::from_secs(2);
+
 protocol::choices! {
     pub enum State {
         Started = "started",
@@ -58,7 +61,8 @@ contract::module! {
     traits: [declares_nothing, is_health_check, not_journalled, only_runs_program],
     doc: "Waits for a port to open, close or drain, for a file to appear, contain a string or \
           disappear, or for a fixed time. A plan checks once; if the condition is not met yet, \
-          the result is known after apply.",
+          the result is known after apply. A wait for a port on 127.0.0.1 ends early, with their last log \
+          lines, if all systemd services that the run has just started have failed.",
     examples: [r#"{"path": "/etc/passwd", "search_regex": "^root:"}"#, r#"{"path": "/scratch/none", "state": "absent", "timeout": 5}"#],
 }
 
@@ -86,19 +90,43 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     port_is_ready(args, host, port.unwrap_or_default(), pattern.as_ref(), &groups)?
                 }
             };
+            if !is_ready
+                && awaits_local_service(args)
+                && started_at.elapsed() >= SERVICE_CHECK_DELAY
+                && let Some(dead) = host.dead_services().filter(|dead| dead.is_final)
+            {
+                let summary = format!("stopped waiting until {}", describe_condition(args));
+                return Err(wait_error(args, summary + &dead.report, started_at));
+            }
             Ok(is_ready.then_some(()))
         };
         if host
             .wait_until(retry_policy, &format!("whether {}", describe_condition(args)), poll)?
             .is_none()
         {
-            let message = args.msg.clone().unwrap_or_else(|| timeout_message(args));
-            return Err(Failure::new(message)
-                .with("elapsed", started_at.elapsed().as_secs())
-                .into());
+            let dead = awaits_local_service(args).then(|| host.dead_services()).flatten();
+            let report = dead.map(|dead| dead.report).unwrap_or_default();
+            return Err(wait_error(args, failure_message(args) + &report, started_at));
         }
     }
     build_outcome(args, host, &groups.into_inner(), started_at)
+}
+
+/// Returns true if a service on this host may bring about the awaited state.
+fn awaits_local_service(args: &Args) -> bool {
+    let is_loopback = args.host == "localhost"
+        || args.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified());
+    is_loopback && args.port.is_some() && matches!(args.state, State::Started | State::Present)
+}
+
+fn failure_message(args: &Args) -> String {
+    args.msg.clone().unwrap_or_else(|| timeout_message(args))
+}
+
+/// Returns the failure of a wait. Its registered `msg` is Ansible's, whatever `message` adds.
+fn wait_error(args: &Args, message: String, started_at: Instant) -> ModuleError {
+    let failure = Failure::new(message).with("msg", failure_message(args));
+    failure.with("elapsed", started_at.elapsed().as_secs()).into()
 }
 
 /// The capture groups of `search_regex`, for the result.

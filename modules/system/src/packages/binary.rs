@@ -122,7 +122,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let outcome = Outcome::new()
         .with("path", path.display().to_string())
-        .with("previous_version", previous_version);
+        .with("previous_version", previous_version.clone());
     let has_version =
         installed == Some(Reported::Wanted) && !provenance::is_edited(args, host, &path)?;
     let has_checksum = checksum.is_some() || checksum_list.is_some();
@@ -156,6 +156,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     program.spare_link_target(host)?;
     program.check(host, version.as_ref(), installed)?;
     let backup_path = program.install(host)?;
+    if let Some(version) = &args.version {
+        host.show_versions(previous_version, version);
+    }
     provenance::write_version(args, host, &path, false)?;
     if is_extracted {
         provenance::write(args, host, &path)?;

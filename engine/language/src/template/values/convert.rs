@@ -207,11 +207,26 @@ pub(crate) fn into_plain_data(value: Value) -> Result<Value, Error> {
     if let Some(label) = value.first_unknown() {
         return Err(taint::unknown_error(label));
     }
-    if value.has_secret() {
-        taint::record_secret(&LazyValue::Data(value.clone()));
-        return Ok(value.reveal_deep());
+    Ok(reveal_secrets(value))
+}
+
+/// Like [`to_plain_data`], for a filter that only rearranges a container: unknown values within it
+/// stay in place.
+pub(crate) fn to_partial_data(value: &JinjaValue) -> Result<Value, Error> {
+    let value = to_data(value)?;
+    if matches!(value.reveal(), Value::Map(_) | Value::List(_)) {
+        Ok(reveal_secrets(value))
+    } else {
+        into_plain_data(value)
     }
-    Ok(value)
+}
+
+fn reveal_secrets(value: Value) -> Value {
+    if !value.has_secret() {
+        return value;
+    }
+    taint::record_secret(&LazyValue::Data(value.clone()));
+    value.reveal_deep()
 }
 
 /// Formats a value as an output expression prints it.

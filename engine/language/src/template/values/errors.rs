@@ -189,9 +189,37 @@ pub(crate) fn syntax_diagnostic(
         .unwrap_or("syntax error")
         .replace("end of variable block", "end of the expression");
     let ansible_message = format!("Syntax error in template: {}", jinja_wording(&detail));
-    Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
-        .with_ansible_message(ansible_message)
-        .at(&locate(error, location, line_offset, None))
+    let diagnostic =
+        Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
+            .with_ansible_message(ansible_message)
+            .at(&locate(error, location, line_offset, None));
+    let Some((name, line)) = error.template_source().and_then(unclosed_block) else {
+        return diagnostic;
+    };
+    let line = line_offset.map(|offset| format!(" in line {}", line + offset)).unwrap_or_default();
+    diagnostic.hint(format!("the `{name}`{line} is not closed: add `{{% end{name} %}}`"))
+}
+
+/// Returns the name and line number of the first block that lacks its end tag.
+fn unclosed_block(template: &str) -> Option<(&str, usize)> {
+    let mut open: Vec<(&str, usize)> = Vec::new();
+    for (at, _) in template.match_indices("{%") {
+        let tag = template[at + 2..].trim_start_matches(['-', '+']).trim_start();
+        let name = tag.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
+        match (name, name.strip_prefix("end")) {
+            ("if" | "for" | "macro" | "block" | "filter" | "with" | "call", _) => {
+                open.push((name, at))
+            }
+            // The tags within it are text.
+            ("raw", _) => return None,
+            (_, Some(closed)) if open.last().is_some_and(|(name, _)| *name == closed) => {
+                _ = open.pop()
+            }
+            (_, Some(closed)) if open.iter().any(|(name, _)| *name == closed) => break,
+            _ => {}
+        }
+    }
+    open.pop().map(|(name, at)| (name, template[..at].matches('\n').count() + 1))
 }
 
 /// Rewords a syntax error as Jinja would report it.
@@ -282,6 +310,8 @@ fn undefined_in_detail(error: &Error) -> Option<&str> {
     Some(&detail[start + 1..end])
 }
 
+const NO_FACTS_HINT: &str = "this host's facts were not gathered: to use them, set `gather_facts: true` or add a `setup` task";
+
 /// Builds the diagnostic for an undefined variable or attribute from the recorded failed lookups,
 /// with a "did you mean" hint.
 fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
@@ -321,9 +351,14 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
         None => {
             let names = frame.names();
             let candidates = names.iter().map(String::as_str).filter(|n| *n != miss.key);
-            Diagnostic::new(Kind::Undefined, format!("`{}` is undefined", miss.key))
+            let error = Diagnostic::new(Kind::Undefined, format!("`{}` is undefined", miss.key))
                 .with_ansible_message(format!("'{}' is undefined", miss.key))
-                .suggest_similar(&miss.key, candidates)
+                .suggest_similar(&miss.key, candidates);
+            let has_facts = names.iter().any(|name| name == "ansible_system");
+            if miss.key.starts_with("ansible_") && !has_facts && error.hints.is_empty() {
+                return error.hint(NO_FACTS_HINT);
+            }
+            error
         }
         Some(SearchedContainer { name, entry_noun, entry_names: candidates }) => {
             let names = candidates.names();
@@ -338,6 +373,14 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
             let message = format!("{owner} has no {entry_noun} `{}`", miss.key);
             let error =
                 Diagnostic::new(Kind::Undefined, message).with_ansible_message(ansible_message);
+            if owner == "`ansible_facts`" && names.is_empty() {
+                return error.hint(NO_FACTS_HINT);
+            }
+            if ["skipped", "skip_reason"].iter().all(|key| names.iter().any(|name| name == key)) {
+                return error.note(format!("the task that registered {owner} was skipped")).hint(
+                    "add a condition such as `when: result is not skipped`, or use `| default(…)`",
+                );
+            }
             let is_typo = |name: &String| protocol::arguments::is_single_typo(&miss.key, name);
             if entry_noun != "variable"
                 || !owner.starts_with("`hostvars")

@@ -1,6 +1,6 @@
-//! The part of a pull request comment that is never collapsed.
+//! The part of a pull request comment that is never collapsed, and its closing details.
 
-use super::{fit, format_task_label};
+use super::{changes, fit, format_task_label};
 use crate::plan::destructive::{self, DestructiveChange};
 use crate::plan::outline::{Outline, format_machines};
 use crate::plan::overview::{Overview, UNDECLARED_HEADING};
@@ -26,16 +26,27 @@ pub(super) fn write<'a>(
     max_bytes: usize,
 ) {
     let block_budget = max_bytes / 10;
+    let destructive = destructive::collect(overview, outline);
+    let other_changes = changes::render(overview, outline, max_bytes / 5);
+    let heading = match (other_changes.is_empty(), destructive.is_empty()) {
+        (true, _) => "",
+        (false, false) => "\n#### Other changes\n\n",
+        (false, true) => "\n#### Changes\n\n",
+    };
+    let is_rejected = overview.annotations.is_rejected();
+    let verdicts = render_verdicts(&overview.annotations.verdicts, block_budget);
+    let (rejections, passes) =
+        if is_rejected { (verdicts, String::new()) } else { (String::new(), verdicts) };
     let blocks = [
         render_review(overview, Prominence::Leading, block_budget),
-        render_origin(overview),
-        group_table(overview),
-        render_verdicts(&overview.annotations.verdicts, block_budget),
+        rejections,
         render_failures(overview, outline, block_budget),
-        render_destructive_changes(&destructive::collect(overview, outline), max_bytes / 2),
-        render_review(overview, Prominence::Normal, block_budget / 2),
+        render_destructive_changes(&destructive, max_bytes / 2),
+        format!("{heading}{other_changes}"),
         render_undeclared(overview, max_bytes / 4),
-        fit::join_items(&render_notes(overview, outline), block_budget),
+        render_review(overview, Prominence::Normal, block_budget / 2),
+        fit::join_items(&render_notes(overview), block_budget),
+        passes,
     ];
     for block in blocks {
         if out.len() + block.len() <= max_bytes {
@@ -71,6 +82,27 @@ pub(super) fn render_review(
         }
     }
     out
+}
+
+/// Renders the collapsed section on what was planned, the counts per group, and the unknown results.
+pub(super) fn render_details(
+    overview: &Overview<'_>,
+    outline: &Outline<'_>,
+    max_bytes: usize,
+) -> String {
+    let mut blocks = vec![render_origin(overview), group_table(overview)];
+    if let Some((share, causes)) = outline.certainty.summarize(format_task_label)
+        && !overview.annotations.is_diff
+    {
+        let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
+        blocks.push(format!("\n{share}\n\n{}", causes.concat()));
+    }
+    blocks.extend(overview.annotations.allowance().map(|lines| format!("\n{}\n", lines.join(" "))));
+    let body = fit::join_items(&blocks, max_bytes);
+    if body.is_empty() {
+        return body;
+    }
+    format!("\n<details><summary>About this report</summary>\n{body}\n</details>\n")
 }
 
 /// Renders what was planned: the commit, inventory, playbooks, limits and tags.
@@ -181,7 +213,7 @@ fn destructive_item(entry: &DestructiveChange<'_>, max_names: usize) -> String {
 fn render_undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
     let mut items = Vec::new();
     for (hosts, resources) in overview.undeclared_by_hosts() {
-        let hosts = escape_inline(&format_hosts_abbreviated(&hosts));
+        let hosts = escape_inline(&overview.describe_hosts(hosts, true));
         items.extend(
             resources.iter().map(|name| format!("- {} on {hosts}\n", code(&truncate_line(name)))),
         );
@@ -189,9 +221,9 @@ fn render_undeclared(overview: &Overview<'_>, max_bytes: usize) -> String {
     titled_list(UNDECLARED_HEADING, &items, max_bytes)
 }
 
-/// Returns the paragraphs about warnings, resources that are no longer declared, unknown results
-/// and rolling updates.
-fn render_notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
+/// Returns the paragraphs about warnings, resources that are no longer declared, restarts and
+/// rolling updates.
+fn render_notes(overview: &Overview<'_>) -> Vec<String> {
     let plan = overview.plan;
     let mut notes = Vec::new();
     for warning in &plan.warnings {
@@ -205,19 +237,13 @@ fn render_notes(overview: &Overview<'_>, outline: &Outline<'_>) -> Vec<String> {
     {
         notes.push(format!("\n{}\n", escape_inline(&message)));
     }
-    if let Some((certainty_summary, causes)) = outline.certainty.summarize(format_task_label)
-        && !overview.annotations.is_diff
-    {
-        let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
-        notes.push(format!("\n{certainty_summary}\n\n{}", causes.concat()));
-    }
-    if let Some(lines) = overview.annotations.allowance() {
-        notes.push(format!("\n{}\n", lines.join(" ")));
+    for restart in &overview.annotations.simultaneous_restarts {
+        notes.push(format!("\n> This plan {}\n", super::format_message(&restart.to_string())));
     }
     for rollout in rolling_update::find_rollouts(plan) {
         let mut note = format!(
             "\n**{}**. {}\n\n",
-            escape_inline(&rollout.title()),
+            super::format_message(&rollout.title()),
             escape_inline(&rollout.stop_rule)
         );
         for (number, hosts) in rollout.waves.iter().take(MAX_LISTED_WAVES).enumerate() {
@@ -239,7 +265,7 @@ fn titled_list(heading: &str, items: &[String], max_bytes: usize) -> String {
     format!("\n#### {heading}\n\n{}", fit::join_items(items, max_bytes))
 }
 
-fn truncate_line(text: &str) -> String {
+pub(super) fn truncate_line(text: &str) -> String {
     match text.char_indices().nth(MAX_LINE_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),

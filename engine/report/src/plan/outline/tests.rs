@@ -142,6 +142,7 @@ fn hosts_share_equal_changes_and_keep_their_own() {
 fn host_name_does_not_prevent_grouping() {
     let source = TaskLabel { name: "Copy", location: "site.yaml:1" };
     let rendered = |text: &str| TaskSummary {
+        has_alternatives: false,
         delegate: None,
         group: Group::Play,
         task: source,
@@ -165,7 +166,7 @@ fn host_name_does_not_prevent_grouping() {
         ),
     ];
     let all = all.into_iter().map(|(host, summaries)| (host, positioned(summaries)));
-    let described: Vec<Vec<TaskSummary<'_>>> = generalize_host_names(all)
+    let described: Vec<Vec<TaskSummary<'_>>> = sharing::generalize(all)
         .map(|(_, tasks)| tasks.into_iter().map(|(summary, _)| summary).collect())
         .collect();
     let (shared, failed) = ("+ /srv/{{ inventory_hostname }}/x", "x the host at (address)");

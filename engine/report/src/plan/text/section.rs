@@ -1,16 +1,19 @@
-//! Writes the sections of a text plan: headings, reasons, and the content of new files.
+//! Lays out the sections of a text plan: headings, colours, line breaks, and the content of new
+//! files.
 
 use super::{
     DETAIL_INDENT, HEADING_INDENT, LongFiles, Style, format_hosts, format_hosts_abbreviated,
-    group_margin, paint_diff, task_comment, task_margin, write_prose,
+    paint_diff, write_prose,
 };
 use crate::plan::new_content::{NewContent, ShownContents};
 use crate::plan::outline::{Group, Reason, Section, TaskLabel, TaskSummary, format_machines};
-use crate::plan::rendered::Block;
+use crate::plan::rendered::{Block, Line, Sign};
 use crate::plan::wrapping::WrappedLine;
+use protocol::change::Action;
 use std::collections::HashSet;
 use std::fmt::Write;
 use terminal::escape::escape_single_line;
+use terminal::paint::Paint;
 
 /// The number of lines that a folded file shows.
 const FOLDED_LINES: usize = 5;
@@ -22,16 +25,24 @@ pub(super) struct SectionWriter<'c> {
     shown: ShownContents<'c>,
     /// The tasks that the current section has named as the cause of an unknown result.
     named_causes: HashSet<TaskLabel<'c>>,
-    pub(super) has_folded: bool,
+    /// The option that shows all lines.
+    unfold_option: &'static str,
+    has_explained_alternatives: bool,
 }
 
 impl<'c> SectionWriter<'c> {
-    pub(super) fn new(style: Style, long_files: LongFiles) -> SectionWriter<'c> {
-        let (shown, named_causes) = Default::default();
-        SectionWriter { style, long_files, shown, named_causes, has_folded: false }
+    pub(super) fn new(style: Style, long_files: LongFiles, is_diff: bool) -> SectionWriter<'c> {
+        SectionWriter {
+            style,
+            long_files,
+            shown: ShownContents::default(),
+            named_causes: HashSet::new(),
+            unfold_option: if is_diff { "--diff" } else { "-v" },
+            has_explained_alternatives: false,
+        }
     }
 
-    /// Appends a section's title and its tasks, with a blank line after each group.
+    /// Appends a section's title and its tasks, followed by a blank line.
     pub(super) fn write(
         &mut self,
         out: &mut String,
@@ -39,10 +50,13 @@ impl<'c> SectionWriter<'c> {
         summaries: &[&'c TaskSummary<'c>],
     ) {
         let paint = self.style.paint;
-        write_prose(
-            out,
-            &paint.bold(&format_machines(format_hosts(&section.hosts), section.delegate)),
-        );
+        let mut title =
+            paint.bold(&format_machines(format_hosts(&section.hosts), section.delegate));
+        if !self.has_explained_alternatives && summaries.iter().any(|it| it.has_alternatives) {
+            self.has_explained_alternatives = true;
+            title += &paint.dim("  ({a|b} lists each host's value)");
+        }
+        write_prose(out, &title);
         let machines = format_machines(format_hosts_abbreviated(&section.hosts), section.delegate);
         self.named_causes.clear();
         for group in summaries.chunk_by(|a, b| a.group == b.group) {
@@ -51,42 +65,101 @@ impl<'c> SectionWriter<'c> {
                 Group::Role(role) => Some(format!("role {}", escape_single_line(role))),
                 Group::Undeclared => Some("no longer declared:".to_owned()),
             };
+            let margin = if heading.is_some() { 2 * HEADING_INDENT } else { HEADING_INDENT };
             if let Some(heading) = heading {
                 let _ = writeln!(out, "{:HEADING_INDENT$}{}", "", paint.bold(&heading));
             }
             for tasks in group.chunk_by(|a, b| a.unknown == b.unknown) {
-                if let Some(reason) = tasks[0].unknown {
-                    self.write_reason(out, reason, group_margin(tasks[0].group));
+                let mut margin = margin;
+                if let Some(reason) = &tasks[0].unknown {
+                    self.write_reason(out, reason, margin);
+                    margin += HEADING_INDENT;
                 }
-                for summary in tasks.iter().copied() {
-                    let margin = task_margin(summary) + DETAIL_INDENT;
-                    for block in &summary.rendered.blocks {
-                        match block {
-                            Block::Text(text) => out.push_str(text),
-                            Block::Content(content) => {
-                                self.write_content(out, content, &machines, margin);
-                            }
-                        }
-                    }
-                }
+                tasks.iter().for_each(|summary| self.write_task(out, summary, &machines, margin));
             }
-            out.push('\n');
         }
+        out.push('\n');
     }
 
     /// Appends the line above entries that are known only after apply.
-    fn write_reason(&mut self, out: &mut String, reason: Reason<'c>, margin: usize) {
-        let Style { paint, width, .. } = self.style;
+    fn write_reason(&mut self, out: &mut String, reason: &Reason<'c>, margin: usize) {
+        let Style { paint, width, all } = self.style;
         let colour = |text: &str| paint.cyan(text);
         let mut line =
             WrappedLine::new(margin, "known after apply", colour, margin + DETAIL_INDENT, width);
         if !reason.text.is_empty() {
-            line.add_sentence(" ", &format!("({})", escape_single_line(reason.text)), colour);
+            line.add_words(" ", &format!("({})", escape_single_line(&reason.text)), colour);
         }
         if let Some(task) = reason.cause.filter(|task| self.named_causes.insert(*task)) {
-            line.add_sentence("  ", &task_comment(task), |text| paint.dim(text));
+            add_task_comment(&mut line, task, all, paint);
         }
         out.push_str(&line.finish());
+    }
+
+    fn write_task(
+        &mut self,
+        out: &mut String,
+        summary: &'c TaskSummary<'c>,
+        machines: &str,
+        margin: usize,
+    ) {
+        let (paint, indent) = (self.style.paint, margin + DETAIL_INDENT);
+        let (mut task, mut last_sign) = (Some(summary.task), None);
+        for block in &summary.rendered.blocks {
+            match block {
+                Block::Line(line) => {
+                    last_sign = Some(line.sign);
+                    let mut wrapped = self.lay_out(line, summary.unknown.is_some(), margin);
+                    if let Some(task) = task.take() {
+                        let is_required = self.style.all || !matches!(line.sign, Sign::Change(_));
+                        add_task_comment(&mut wrapped, task, is_required, paint);
+                    }
+                    out.push_str(&wrapped.finish());
+                }
+                Block::Text(text) => {
+                    for text in text.split_terminator('\n') {
+                        match last_sign {
+                            Some(sign @ (Sign::Failure | Sign::ToleratedFailure)) => {
+                                let text = colour_of(sign)(paint, text);
+                                write_prose(out, &format!("{:indent$}{text}", ""));
+                            }
+                            _ => _ = writeln!(out, "{:indent$}{text}", ""),
+                        }
+                    }
+                }
+                Block::Diff(lines) => out.push_str(&paint_diff(lines, paint, indent)),
+                Block::Content(content) => self.write_content(out, content, machines, indent),
+            }
+        }
+    }
+
+    /// Lays out an entry's line. If its result is known only after apply, `?` precedes the sign, or
+    /// replaces `!`.
+    fn lay_out(&self, line: &Line, is_unknown: bool, margin: usize) -> WrappedLine {
+        let (paint, colour) = (self.style.paint, colour_of(line.sign));
+        let sign = match line.sign {
+            Sign::Failure | Sign::ToleratedFailure => "x",
+            Sign::Task => "?",
+            Sign::Change(action) | Sign::Destruction(action) => match action {
+                Action::Create => "+",
+                Action::Update => "~",
+                Action::Delete => "-",
+                Action::Run if is_unknown => "?",
+                Action::Run => "!",
+            },
+        };
+        let sign =
+            if is_unknown && !matches!(sign, "?" | "x") { &format!("? {sign}") } else { sign };
+        let indent = margin + DETAIL_INDENT;
+        let mut wrapped =
+            WrappedLine::new(margin, sign, |sign| colour(paint, sign), indent, self.style.width);
+        let is_destruction = matches!(line.sign, Sign::Destruction(_));
+        for (separator, item) in &line.items {
+            wrapped.add_item(separator, item, |text| {
+                if is_destruction { paint.red(text) } else { text.to_owned() }
+            });
+        }
+        wrapped
     }
 
     /// Appends the content of a new file on `machines`, or a reference to an earlier file.
@@ -113,9 +186,29 @@ impl<'c> SectionWriter<'c> {
         let lines: String = content.added_lines().take(shown_count).collect();
         out.push_str(&paint_diff(&lines, paint, margin));
         if is_folded {
-            let note = format!("… {} more lines", content.line_count() - FOLDED_LINES);
+            let (count, option) = (content.line_count() - FOLDED_LINES, self.unfold_option);
+            let note = format!("… {count} more lines, which {option} shows");
             let _ = writeln!(out, "{:margin$}{}", "", paint.dim(&note));
-            self.has_folded = true;
         }
+    }
+}
+
+fn colour_of(sign: Sign) -> fn(Paint, &str) -> String {
+    match sign {
+        Sign::Change(Action::Create) => Paint::green,
+        Sign::Change(Action::Update) | Sign::ToleratedFailure => Paint::yellow,
+        Sign::Change(Action::Delete) | Sign::Destruction(_) | Sign::Failure => Paint::red,
+        Sign::Change(Action::Run) | Sign::Task => Paint::cyan,
+    }
+}
+
+/// Appends `# <task> (<file:line>)`. Unless it `is_required`, only as much is added as fits on the
+/// line.
+fn add_task_comment(line: &mut WrappedLine, task: TaskLabel<'_>, is_required: bool, paint: Paint) {
+    let name = format!("# {}", escape_single_line(task.name));
+    let complete = format!("{name} ({})", escape_single_line(task.location));
+    let comment = [complete, name].into_iter().find(|text| is_required || line.has_room_for(text));
+    if let Some(comment) = comment {
+        line.add_sentence("  ", &comment, |text| paint.dim(text));
     }
 }

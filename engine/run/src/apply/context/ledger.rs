@@ -29,7 +29,12 @@ impl TaskContext<'_> {
         let module = playbook::short_name(&self.task.action.module);
         // These decide which plays the hosts take part in.
         let selects_plays = matches!(module, "add_host" | "group_by");
+        // Without a name, an edited task could not be matched with its recorded resources.
+        let traits = modules::registry::traits(module);
+        let is_recognisable =
+            self.task.name.is_some() || traits.declares_nothing || traits.only_runs_program;
         if result.status == Status::Unknown
+            && is_recognisable
             && result.changed != Changed::No
             && options.prune.is_some()
             && !options.lists_as_released

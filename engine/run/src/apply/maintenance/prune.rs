@@ -51,6 +51,8 @@ struct HostPruner<'a> {
     warnings: &'a GroupedWarnings,
     /// The resources that are kept, grouped by reason.
     kept: IndexMap<String, Vec<String>>,
+    /// The access that is kept although nothing declares it, with the reasons.
+    unrevoked: Vec<(String, String)>,
     /// The judgement of the orphans that no plan has approved.
     verdict: Option<decision::Verdict>,
 }
@@ -83,8 +85,12 @@ impl Run {
             let Some(options) = &self.options.prune else { return };
 
             let warnings = GroupedWarnings::default();
-            let hosts: Vec<String> =
+            let mut hosts: Vec<String> =
                 language::locks::read(&self.fleet.inventory).hosts.keys().cloned().collect();
+            // All inventories share the implicit `localhost`, so only a run without one prunes it.
+            if hosts.is_empty() {
+                hosts.extend(self.progress.counts().into_iter().map(|(host, ..)| host));
+            }
             let orphans_by_host = futures::future::join_all(
                 hosts.iter().map(|host| self.find_orphans(host, &warnings)),
             )
@@ -140,8 +146,8 @@ impl<'a> HostPruner<'a> {
         notifications: &'a Notifications,
         warnings: &'a GroupedWarnings,
     ) -> HostPruner<'a> {
-        let kept = IndexMap::new();
-        HostPruner { run, options, host, notifications, warnings, kept, verdict: None }
+        let (kept, unrevoked) = (IndexMap::new(), Vec::new());
+        HostPruner { run, options, host, notifications, warnings, kept, unrevoked, verdict: None }
     }
 
     /// Returns true if the options and the host's rules let an orphan go.
@@ -171,7 +177,8 @@ impl<'a> HostPruner<'a> {
         let unprotected = orphans.filter(|orphan| self.may_remove(orphan, &protection));
         self.warn_about_undecided(unprotected.clone().filter(|orphan| orphan.is_undecided));
         let due = unprotected.filter(|orphan| {
-            orphan.is_created && orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent)
+            (orphan.is_created || orphan.is_undecided)
+                && orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent)
         });
         self.run.pruning.with_host(self.host, |state| state.due.extend(due.cloned()));
         let mut only_revokes = false;
@@ -238,8 +245,11 @@ impl<'a> HostPruner<'a> {
             }
             match &orphan.retention {
                 _ if orphan.is_undecided => {}
-                Some(retention) if !retention.is_permanent => {
+                Some(retention) if retention.is_claimed => {
                     self.record_kept(&ledger.redactor, orphan, &retention.reason)
+                }
+                Some(retention) if !retention.is_permanent => {
+                    self.record_leftover(&ledger.redactor, orphan, &retention.reason)
                 }
                 None if reviewed.as_ref().is_some_and(|names| {
                     !names.contains(&ledger.redactor.redact_text(&orphan.change_name))
@@ -388,7 +398,7 @@ impl<'a> HostPruner<'a> {
         let retained: Vec<KeptResource> = completion.ledger_answer().unwrap_or_default();
         let Completion { mut response, undo_failure, .. } = completion;
         retained.iter().for_each(|retained| {
-            self.record_kept(&ledger.redactor, &orphans[retained.index], &retained.reason)
+            self.record_leftover(&ledger.redactor, &orphans[retained.index], &retained.reason)
         });
         // The removal changed login access, which the lockout guard must verify.
         if response.access {
@@ -433,6 +443,16 @@ impl<'a> HostPruner<'a> {
     fn record_kept(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
         if !reason.is_empty() && (self.run.is_destroy() || !orphan.is_kept_directory()) {
             self.kept.entry(redactor.redact_text(reason)).or_default().push(orphan.label.clone());
+        }
+    }
+
+    /// Records a kept resource that nothing declares. If it is access, the prune is incomplete.
+    fn record_leftover(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
+        let is_temporary = orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent);
+        if orphan.is_access() && is_temporary && !reason.is_empty() && !self.run.is_destroy() {
+            self.unrevoked.push((orphan.label.clone(), redactor.redact_text(reason)));
+        } else {
+            self.record_kept(redactor, orphan, reason);
         }
     }
 
@@ -485,15 +505,17 @@ impl<'a> HostPruner<'a> {
     }
 
     fn warn_about_undecided<'o>(&self, orphans: impl Iterator<Item = &'o Orphan>) {
-        let (created, existing): (Vec<_>, Vec<_>) = orphans.partition(|orphan| orphan.is_created);
+        let is_skipped =
+            |orphan: &&Orphan| orphan.retention.as_ref().is_some_and(|kept| kept.is_claimed);
+        let (skipped, existing): (Vec<_>, Vec<_>) = orphans.partition(is_skipped);
         // The apply knows the tasks that a plan does not.
         let is_known = self.run.pruning.with_host(self.host, |state| state.unknown_tasks == 0);
-        let created = if is_known { created } else { Vec::new() };
-        for orphans in [created, existing].iter().filter(|orphans| !orphans.is_empty()) {
+        let skipped = if is_known { skipped } else { Vec::new() };
+        for orphans in [skipped, existing].iter().filter(|orphans| !orphans.is_empty()) {
             self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
             let labels: Vec<String> = orphans.iter().map(|orphan| orphan.label.clone()).collect();
             let (listed, _) = self.format_labels(&labels);
-            let text = if orphans[0].is_created {
+            let text = if is_skipped(&orphans[0]) {
                 format!(
                     "the prune is incomplete: a skipped or moved task may still declare {listed}"
                 )
@@ -510,6 +532,17 @@ impl<'a> HostPruner<'a> {
     }
 
     fn warn_about_kept_resources(&self) {
+        for (label, reason) in &self.unrevoked {
+            self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
+            let project = self.run.options.project.as_deref();
+            let settle = self.run.settle_command(project, std::slice::from_ref(label));
+            let hints = vec![
+                "to revoke it, add a task with `state: absent`".to_owned(),
+                format!("to keep it: `{settle} --keep`"),
+            ];
+            let text = format!("access is not revoked: {label} is kept, because {reason}");
+            self.warnings.add_with_hints(self.host, text, hints);
+        }
         for (reason, labels) in &self.kept {
             let warning = match self.format_labels(labels) {
                 (labels, 1) => format!("{labels} is no longer declared but is kept: {reason}"),

@@ -4,8 +4,8 @@ use super::check_mode::{is_only_checked, may_change_host};
 use super::environment::render_environment;
 use super::target::changed_delegate;
 use super::{
-    ContentDisplay, abandoned_waves, controller_files, external, http, journal, possible_removals,
-    resumed_checks, revert_after, rules,
+    ContentDisplay, abandoned_waves, controller_files, external, http, journal, live_output,
+    possible_removals, resumed_checks, revert_after, rules,
 };
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
@@ -16,6 +16,7 @@ use crate::apply::run::package_tasks::can_batch_packages;
 use crate::apply::run::records::ledger::stable_task_id;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::Reviewer;
+use crate::apply::task::handlers;
 use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_depends_on_check_mode, mark_result_as_predicted};
 use contract::module::{Effects, Module};
@@ -255,6 +256,9 @@ pub(crate) async fn send_with_journal_step(
         ctx.run.keep_undo_data(machine, wave.into_iter().collect(), &mut request);
     }
     let throttle = throttle_semaphore(ctx, scope)?;
+    if let Some(log) = ctx.run.options.call_log.as_ref().filter(|_| throttle.is_some()) {
+        language::locks::lock(&log.throttled).insert(ctx.task_info.path.clone());
+    }
     let _throttle_permit = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
@@ -288,6 +292,13 @@ pub(crate) async fn send_with_journal_step(
     if may_write_on_host {
         rules::attach_protection(ctx, target, &mut request)?;
     }
+    // After the change, the corrected task would have nothing to do, and would notify no handler.
+    let handler_error = handlers::error_after_change(ctx, scope).filter(|_| reviewer.is_none());
+    let is_forbidden = handler_error.is_some() && live && request.rollback_timer.is_none();
+    if is_forbidden {
+        request.permission = Permission::ReadOnly;
+    }
+    let _live_output = live_output::follow(ctx, scope, &mut request, &redactor);
     let result = match reviewer {
         Some(reviewer) => {
             Box::pin(reviewer.await_with_review(
@@ -299,6 +310,17 @@ pub(crate) async fn send_with_journal_step(
         }
         None => send_in_order(ctx, scope, target, request).await,
     };
+    if let (Some(error), Ok(Completion { response, .. })) = (handler_error, &result) {
+        if is_forbidden && matches!(response.status, Status::Refused) {
+            ctx.run.stop_with_error(error);
+            let summary =
+                "the task did not run, because the handler that it notifies does not exist";
+            return Err(Box::new(Diagnostic::input(summary)));
+        }
+        if response.changes.is_empty() && matches!(response.status, Status::Done) {
+            ctx.run.warn(error.note("the run fails once this task has something to change"));
+        }
+    }
     match &result {
         Ok(Completion { response, .. }) if !matches!(response.status, Status::Refused) => {
             step.take().into_iter().for_each(|step| {
@@ -499,6 +521,8 @@ async fn send_in_order(
         let _permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
+    // Its refusal is final, unlike that of a request that was only sent too early.
+    let is_forbidden = request.is_probe();
     let may_release_next = ctx.may_release_next();
     if !ctx.may_send(scope) {
         return Err(too_early_error());
@@ -560,7 +584,7 @@ async fn send_in_order(
         return Err(too_early_error());
     }
     match response.as_ref().map(|completion| &completion.response.status) {
-        Ok(Status::Refused) => ctx.set_refused(),
+        Ok(Status::Refused) if !is_forbidden => ctx.set_refused(),
         Ok(Status::Failed(_)) | Err(_) => {
             tracing::debug!(host = ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
             ctx.slot.roll_back_later_steps();

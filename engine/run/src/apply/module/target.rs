@@ -30,7 +30,22 @@ pub(crate) fn resolve_target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result
             None => e,
         })?;
     let delegate = delegate.filter(|name| name != ctx.host);
-    Ok(Target { connection, user: options.become_user()?, delegate })
+    let user = options.become_user()?;
+    if user.is_none() && !ctx.run.options.uses_ansible_behaviour && !options.sets_become() {
+        warn_about_become_user(ctx);
+    }
+    Ok(Target { connection, user, delegate })
+}
+
+/// Warns if the task itself names a `become_user`. That of a play may be meant for other tasks.
+fn warn_about_become_user(ctx: &TaskContext<'_>) {
+    if let Some((_, node)) = ctx.task.keywords.others.iter().find(|(name, _)| name == "become_user")
+    {
+        let warning = language::diagnostic::Diagnostic::input(
+            "`become_user` has no effect, so the task runs as the login user",
+        );
+        ctx.run.warn(warning.at(node.place()).hint("add `become: true`"));
+    }
 }
 
 /// The controller, as the user who runs `engine`.

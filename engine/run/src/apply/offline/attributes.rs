@@ -25,6 +25,11 @@ pub(super) struct RenderedArgument {
     pub(super) display_text: Option<Arc<Text>>,
 }
 
+/// Formats a value as YAML that keeps its lines, so that an edit of one line is shown as one.
+pub(super) fn readable_yaml(value: &Value) -> String {
+    language::yaml::to_folded_yaml(value, 2, usize::MAX, true)
+}
+
 impl RenderedArgument {
     pub(super) fn new(name: &str, value: Value) -> RenderedArgument {
         RenderedArgument { name: name.to_owned(), value, display_text: None }
@@ -41,7 +46,7 @@ impl RenderedArgument {
             (Some(shown), _) => private_keys::redact(&shown.to_string()).into(),
             (None, Value::Str(text)) if !private_keys::is_in(text) => text.clone(),
             (None, Value::Map(_)) => {
-                language::yaml::to_yaml(&with_placeholders(&self.value.redacted())).into()
+                readable_yaml(&with_placeholders(&self.value.redacted())).into()
             }
             (None, Value::Secret(hidden)) if hidden.first_unknown().is_some() => {
                 protocol::value::UNKNOWN_PLACEHOLDER.into()

@@ -114,18 +114,21 @@ pub(super) fn doubt_failure(ctx: &TaskContext<'_>) -> Option<Cause> {
     }
 }
 
-/// Records a mistake for each undefined variable that resembles a visible one. It would otherwise
-/// pass as a variable of an unreadable source.
+/// Records the variables that a task needs, and a mistake for each undefined one that resembles a
+/// visible one. It would otherwise pass as a variable of an unreadable source.
 fn report_misspellings(scope: &HostScope, reads: &[Read]) {
-    let is_undefined = |read: &&Read| {
+    let is_needed = |read: &&Read| {
         read.is_required
             && !read.name.starts_with("vault_")
             && !FUNCTIONS.contains(&read.name.as_str())
-            && scope.lookup(&read.name).is_none()
-            && scope.open(&read.name).is_none()
     };
     let mut names = None;
-    for Read { name, location, .. } in reads.iter().filter(is_undefined) {
+    for Read { name, location, .. } in reads.iter().filter(is_needed) {
+        if scope.lookup(name).is_some() || scope.open(name).is_some() {
+            offline::record_variable(name, None);
+            continue;
+        }
+        let error = Diagnostic::input(format!("no readable file defines `{name}`")).at(location);
         let defined = names.get_or_insert_with(|| scope.names()).iter().map(String::as_str);
         // `password: "{{ vpassword }}"` gives a secret a visible name.
         let is_alias = |other: &str| matches!(scope.lookup(other), Some(Binding::Source(node)) if node.as_str().is_some_and(|text| text.contains(name)));
@@ -135,9 +138,10 @@ fn report_misspellings(scope: &HostScope, reads: &[Read]) {
         if let Some(intended) =
             offline::intended_name(name, defined).filter(|other| !is_alias(other))
         {
-            let error =
-                Diagnostic::input(format!("no readable file defines `{name}`")).at(location);
             offline::record_mistake(error.hint(format!("did you mean `{intended}`?")));
+        } else {
+            let hint = "the base revision defines it, and no encrypted file has changed since";
+            offline::record_variable(name, Some(&error.hint(hint)));
         }
     }
 }

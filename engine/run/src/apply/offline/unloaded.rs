@@ -81,8 +81,9 @@ pub(super) fn declare(
         if scope.hidden || scope.is_secret(&name) {
             attribute.hide();
         } else if public != displayed {
-            let text =
-                public.as_str().map_or_else(|| language::yaml::to_yaml(&public), str::to_owned);
+            let text = public
+                .as_str()
+                .map_or_else(|| super::attributes::readable_yaml(&public), str::to_owned);
             attribute.display_text = Some(Text::literal(text).into());
         }
         attribute.add_to(&mut declaration);

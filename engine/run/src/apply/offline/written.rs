@@ -94,7 +94,7 @@ fn text_of(name: &str, node: &Node) -> String {
         RenderedArgument::new(name, without_likely_secrets(name, &without_ciphertexts(node)));
     match &argument.value {
         Value::List(items) if !items.is_empty() => {
-            language::yaml::to_yaml(&argument.displayed_value())
+            super::attributes::readable_yaml(&argument.displayed_value())
         }
         Value::Bool(flag) => flag.to_string(),
         Value::Str(text) if text.is_empty() => "''".to_owned(),

@@ -300,6 +300,11 @@ impl<'a> ConnectionOptions<'a> {
         self.becomes()?.then(|| self.configured_user_name()).transpose()
     }
 
+    /// Returns true if a variable or a keyword turns `become` on or off.
+    pub(crate) fn sets_become(&self) -> bool {
+        !matches!(self.bool_option(&["ansible_become"], "become"), Ok(None))
+    }
+
     fn becomes(&self) -> Result<bool> {
         Ok(self.bool_option(&["ansible_become"], "become")?.unwrap_or(self.run.options.becomes))
     }

@@ -195,6 +195,20 @@ impl Redactor {
         Ok(result)
     }
 
+    /// Returns true if anything that the task's program prints is secret.
+    pub(crate) fn hides_output(&self) -> bool {
+        self.has_secret_command
+    }
+
+    /// Returns true if a line of output contains a secret, or a line of one, however short.
+    pub(crate) fn reveals_secret(&self, line: &str) -> bool {
+        let multiline = self.secret_strings().filter(|secret| secret.contains(['\n', '\r']));
+        let mut parts = multiline.flat_map(|secret| secret.split(['\n', '\r'])).map(str::trim);
+        self.secrets.contains_secret(line.trim())
+            || self.has_base64_secret(line)
+            || parts.any(|part| !part.is_empty() && line.contains(part))
+    }
+
     /// Returns the text with the secrets redacted.
     pub(crate) fn redact_text(&self, text: &str) -> String {
         self.secrets.redact(text)

@@ -2,6 +2,8 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::revert_after;
+use crate::graph::check::has_template;
+use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use language::yaml::Node;
 use plan::event::Notice;
@@ -20,19 +22,7 @@ pub(crate) fn notify(
         // In an offline run, every task may notify its handlers, although an apply fails only after a
         // change.
         if handler_numbers.is_empty() && !ctx.run.mode.is_offline() {
-            let handlers = language::locks::lock(&ctx.batch.handlers);
-            let handler_names: Vec<String> = handlers
-                .steps()
-                .filter_map(|step| step.task()?.name.as_ref()?.as_str().map(str::to_string))
-                .collect();
-            let error =
-                Diagnostic::input(format!("no handler is called `{name}` or listens to it"))
-                    .at(node.place());
-            let lists = "either the main handlers list nor in the listening handlers list";
-            let error = error.with_ansible_message(format!(
-                "The requested handler '{name}' was not found in {lists}"
-            ));
-            let error = error.suggest_similar(&name, handler_names.iter().map(String::as_str));
+            let error = missing_handler_error(ctx, &name, &node);
             if ctx.run.options.error_on_missing_handler {
                 return Err(Box::new(error));
             }
@@ -50,4 +40,34 @@ pub(crate) fn notify(
         });
     }
     Ok(())
+}
+
+/// Returns the error that ends the run if the task changes something, because it notifies a name that
+/// no handler has.
+pub(crate) fn error_after_change(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
+    // `changed_when` may hide the change, and `ansible-playbook` fails only after it.
+    let options = &ctx.run.options;
+    if !ctx.may_notify()
+        || ctx.task.changed_when.is_some()
+        || !options.error_on_missing_handler
+        || options.uses_ansible_behaviour
+    {
+        return None;
+    }
+    let mut names = ctx.notified_handlers(scope).ok()?.into_iter();
+    let (name, node) = names.find(|(name, node)| {
+        // A template may use the task's own result.
+        !has_template(node) && ctx.batch.handlers_notified_by(ctx.run, name).is_empty()
+    })?;
+    Some(missing_handler_error(ctx, &name, &node))
+}
+
+fn missing_handler_error(ctx: &TaskContext<'_>, name: &str, node: &Node) -> Diagnostic {
+    let handlers = language::locks::lock(&ctx.batch.handlers);
+    let names = handlers.steps().filter_map(|step| step.task()?.name.as_ref()?.as_str());
+    let lists = "either the main handlers list nor in the listening handlers list";
+    Diagnostic::input(format!("no handler is called `{name}` or listens to it"))
+        .at(node.place())
+        .with_ansible_message(format!("The requested handler '{name}' was not found in {lists}"))
+        .suggest_similar(name, names)
 }

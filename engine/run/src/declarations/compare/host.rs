@@ -2,7 +2,7 @@
 
 use super::resource::{self, Certainty, Difference, Positioned};
 use crate::declarations::spool::{Header, Reader};
-use crate::declarations::{Category, Declaration};
+use crate::declarations::{Attribute, Category, Declaration};
 use indexmap::IndexMap;
 use plan::review::MISSING_ROLE_KIND;
 use protocol::change::Action;
@@ -68,6 +68,7 @@ pub(super) fn compare(
             ..Difference::unknown(&(0, old), "it is no longer used")
         });
     }
+    remove_displaced_entries(&mut differences, &mut removed);
     pair_replaced_commands(&mut differences, &mut removed);
     pair_unknown_names(&mut differences, &mut removed);
     resolve_triggers(&mut differences);
@@ -89,6 +90,40 @@ fn load_matching(
 ) -> io::Result<Vec<Positioned>> {
     let wanted = lines.iter().enumerate().filter(|(_, (_, header))| is_wanted(header));
     wanted.map(|(position, (number, _))| Ok((position, reader.load(*number)?))).collect()
+}
+
+/// Lists the entries as removed that a task displaces by declaring the only part of their sort, as
+/// `exclusive: true` does with SSH keys. The last such task decides what remains.
+fn remove_displaced_entries(differences: &mut Vec<Difference>, removed: &mut Vec<Rc<Declaration>>) {
+    let mut removals = Vec::new();
+    removed.retain(|old| {
+        let Some(part) = old.resource.part.as_ref().filter(|_| old.is_entry && !old.removes_part)
+        else {
+            return true;
+        };
+        let displaces = |new: &&Difference| {
+            let new = &new.declaration;
+            !new.is_entry
+                && !new.removes_part
+                && (&new.origin.module, &new.resource.name)
+                    == (&old.origin.module, &old.resource.name)
+                && new.resource.machine == old.resource.machine
+        };
+        let Some(last) = differences.iter().filter(displaces).max_by_key(|new| new.position) else {
+            return true;
+        };
+        let is_declared = |attribute: &Attribute| attribute.display_value.contains(&part.name);
+        if !last.declaration.attributes.iter().any(is_declared) {
+            let mut removal = Difference::unknown(&(last.position, last.declaration.clone()), "");
+            removal.certainty = last.certainty.clone();
+            removal.change.action = Action::Delete;
+            removal.change.kind.clone_from(&part.noun);
+            removal.change.name = format!("{} in {}", part.name, old.resource.name);
+            removals.push(removal);
+        }
+        false
+    });
+    differences.extend(removals);
 }
 
 /// If a task's command has been replaced, shows the old and new command as one change instead of a

@@ -329,6 +329,9 @@ impl<'a> PlayExpander<'a> {
         // Handlers run regardless of their tags, and so do the tasks that they import.
         if filter_by_tags && !context.handler && !self.compiler.selection.selects(&context.tags) {
             language::locks::lock(&self.compiler.left_out).push(task.clone());
+            if context.tags.iter().any(|tag| tag == "never") {
+                offline::record_unselected(&task.place);
+            }
             return Ok(());
         }
         if let Some(first) = context.when.first().filter(|_| failure_is_fatal(task, &context)) {

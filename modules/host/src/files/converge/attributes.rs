@@ -180,6 +180,11 @@ impl Files<'_> {
                 !(field.name == "group" && desired.group.is_none()
                     || field.name == "mode" && inherits_mode)
             });
+        } else if before.is_none() && desired.group.is_none() && self.may_be_below_package(resolved)
+        {
+            for field in change.fields.iter_mut().filter(|field| field.name == "group") {
+                field.after = Value::unknown("the group of a package's directory");
+            }
         }
         let times = [
             ("accessed", after.times.0, before.map(|b| b.times.0)),

@@ -104,6 +104,13 @@ impl Files<'_> {
                 .is_some_and(|assumed_attributes| assumed_attributes.mode)
     }
 
+    /// Returns true if a package may create a new path's parent directory, perhaps with the setgid
+    /// bit.
+    pub(in crate::files) fn may_be_below_package(&self, resolved: &Path) -> bool {
+        let parent = resolved.parent().and_then(|parent| self.assumed_attributes(parent));
+        self.host.overlay.installs_packages() && parent.is_some_and(|it| it.mode && it.group)
+    }
+
     /// Returns true if a path must be a directory, because the plan has or assumes something below
     /// it.
     fn must_be_directory(&self, resolved: &Path) -> bool {

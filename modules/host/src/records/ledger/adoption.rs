@@ -98,7 +98,9 @@ impl Adoption {
                     is_adoptable(id, entry)
                 };
                 if named.contains(id) && is_candidate && self.selects(&key, &label) {
-                    entry.origin = Origin::Created;
+                    if self.settlement != Some(Verdict::Skipped) {
+                        entry.origin = Origin::Created;
+                    }
                     adopted.insert(key, label);
                     selected.insert(id.clone());
                 }

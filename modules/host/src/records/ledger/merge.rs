@@ -202,11 +202,12 @@ impl Deployment {
                 let verdict = if is_superseded || report.scope.is_destroy {
                     Verdict::Dropped
                 } else {
-                    evidence.judge(
-                        task,
-                        &recorded,
-                        task.skips.as_ref().and_then(|key| self.skips.get(key)),
-                    )
+                    let grants_access = task.primary_claims().any(|claim| {
+                        let entry = self.resources.get(&claim.id).filter(|entry| !entry.absent);
+                        entry.is_some_and(|entry| super::access::is_access(&claim.id, entry))
+                    });
+                    let earlier = task.skips.as_ref().and_then(|key| self.skips.get(key));
+                    evidence.judge(task, &recorded, earlier, grants_access)
                 };
                 task.is_undecided = verdict == Verdict::Undecided;
                 task.status = if verdict == Verdict::Dropped {

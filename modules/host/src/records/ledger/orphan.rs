@@ -50,15 +50,23 @@ pub struct Retention {
     pub reason: String,
     /// True if it can never be pruned, so the ledger forgets it after reporting it once.
     pub is_permanent: bool,
+    /// True if a skipped task or another owner may still declare it, so it is no leftover.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub is_claimed: bool,
 }
 
 impl Retention {
     pub(super) fn temporary(reason: impl Into<String>) -> Retention {
-        Retention { reason: reason.into(), is_permanent: false }
+        Retention { reason: reason.into(), is_permanent: false, is_claimed: false }
     }
 
     pub(super) fn permanent(reason: impl Into<String>) -> Retention {
-        Retention { reason: reason.into(), is_permanent: true }
+        Retention { reason: reason.into(), is_permanent: true, is_claimed: false }
+    }
+
+    pub(super) fn claimed(reason: impl Into<String>) -> Retention {
+        Retention { is_claimed: true, ..Retention::temporary(reason) }
     }
 }
 

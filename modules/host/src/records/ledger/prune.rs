@@ -208,7 +208,8 @@ impl OrphanSearch<'_> {
         }
         let mut is_undecided = false;
         let retention = if self.skipped.requires(host, &mut self.containers, deployment, id) {
-            if entry.origin != Origin::Created || is_companion {
+            let is_access = super::access::is_access(id, entry);
+            if entry.origin != Origin::Created && !is_access || is_companion {
                 return None;
             }
             // The answer matters only for what prune would then remove.
@@ -217,8 +218,13 @@ impl OrphanSearch<'_> {
                     matches!(task.status, TaskStatus::Skipped(_)) && !task.is_undecided
                 })
                 && !is_incidental
-                && self.retention(host, modules, id, entry, task).is_none();
-            Some(Retention::temporary("its task still exists, but this run did not evaluate it"))
+                && self
+                    .retention(host, modules, id, entry, task)
+                    .is_none_or(|kept| kept.is_permanent && is_access);
+            if entry.origin != Origin::Created && !is_undecided {
+                return None;
+            }
+            Some(Retention::claimed("its task still exists, but this run did not evaluate it"))
         } else {
             let mut retention = self.retention(host, modules, id, entry, task);
             if let Some(kept) = retention.as_mut().filter(|kept| kept.is_permanent)
@@ -291,7 +297,7 @@ impl OrphanSearch<'_> {
     ) -> Option<Retention> {
         if self.is_from_other_clone(task) {
             let reason = "another repository in a directory of the same name may declare it; name this project with `--project`";
-            return Some(Retention::temporary(reason));
+            return Some(Retention::claimed(reason));
         }
         // A directory that contains another project's files is kept because it is not empty.
         let other = if entry.kind() == Kind::Directory {
@@ -300,7 +306,7 @@ impl OrphanSearch<'_> {
             self.other_owners.declaring(host, id)
         };
         if let Some(other) = other {
-            return Some(Retention::temporary(format!("{other} declares it too")));
+            return Some(Retention::claimed(format!("{other} declares it too")));
         }
         let cannot_undo = || {
             Some(Retention::permanent(format!("prune cannot undo the module `{}`", task.module)))

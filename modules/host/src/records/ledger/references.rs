@@ -64,7 +64,8 @@ pub(super) fn keep_referenced(
         let reason = format!("{} is kept and refers to it", orphan.label);
         for other in scanner.named_in(&text, &path) {
             if orphans[other].retention.is_none() {
-                orphans[other].retention = Some(Retention { reason: reason.clone(), is_permanent });
+                orphans[other].retention =
+                    Some(Retention { is_permanent, ..Retention::temporary(&reason) });
                 unread.push(other);
             }
         }

@@ -40,11 +40,14 @@ impl<'a> Evidence<'a> {
     }
 
     /// Judges a task that has not run. `earlier` is what the run that recorded it has skipped.
+    ///
+    /// If the task `grants_access`, a skip needs a decision: `when: item.sudo` may be meant to revoke it.
     pub(super) fn judge(
         &self,
         task: &TaskRecord,
         recorded: &RecordedTask<'_>,
         earlier: Option<&SkipCounts>,
+        grants_access: bool,
     ) -> Verdict {
         let siblings = task_keys(task).find_map(|key| self.executed.get(&key));
         let siblings = siblings.map_or(&[][..], Vec::as_slice);
@@ -63,6 +66,9 @@ impl<'a> Evidence<'a> {
             if verdict == Verdict::Skipped {
                 break;
             }
+        }
+        if grants_access {
+            verdict = verdict.min(Verdict::Undecided);
         }
         task.settlement.filter(|_| verdict == Verdict::Undecided).unwrap_or(verdict)
     }

@@ -5,6 +5,7 @@ mod aliases;
 mod converge;
 mod dbus;
 pub(crate) mod inputs;
+mod recently_started;
 mod reload;
 mod show;
 mod stability;
@@ -540,6 +541,11 @@ impl Units<'_> {
             args.last().filter(|word| self.scope == Scope::System && !word.starts_with("daemon-"))
         {
             self.host.check_unit_privileges(unit);
+        }
+        if let ["start" | "restart", .., name] = args
+            && self.host.is_live()
+        {
+            self.host.remember_started_unit(self.scope, name);
         }
         let command = self.systemctl_command(args);
         self.host.run_mutating(&command)

@@ -178,11 +178,11 @@ impl Units<'_> {
                 Ok(())
             }
             Stability::Crashing => {
-                let message = format!(
-                    "{name} was started, but does not stay up ({})\n{}",
-                    unit.property("Result"),
-                    self.recent_log(name)
-                );
+                // While a service runs again, systemd no longer reports how it last ended.
+                let result = Some(unit.property("Result")).filter(|result| *result != "success");
+                let result = result.map(|result| format!(" ({result})")).unwrap_or_default();
+                let log = self.recent_log(name);
+                let message = format!("{name} was started, but does not stay up{result}\n{log}");
                 Err(Failure::new(message.trim_end())
                     .hint(format!("see `journalctl -u {name}` on the host"))
                     .into())

@@ -63,9 +63,7 @@ impl Units<'_> {
                 self.host.warn(format!("{name}, {advice}"));
             }
             if !report.is_complete {
-                self.host.warn(format!(
-                    "{name} was not checked, because `systemd-analyze verify` does not work on this host"
-                ));
+                tracing::debug!(unit = name, "`systemd-analyze verify` does not work on this host");
             }
         }
         Ok(())

@@ -62,7 +62,7 @@ macro_rules! kinds {
 
 kinds! {
     // Files
-    File("file", PATH_FIELDS).path();
+    File("file", PATH_FIELDS).path().shows_version();
     Directory("directory", PATH_FIELDS).path().counts_files();
     Link("link", PATH_FIELDS).path().replaced_by(Replacement::OverContent);
     Acl("acl", &["entry"]);

@@ -4,7 +4,7 @@ use super::select::{case_folded, dict_to_tuples};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::comparison;
 use crate::template::values::containers::{list, pairs};
-use crate::template::values::convert::{list_of, to_plain_data};
+use crate::template::values::convert::{into_plain_data, list_of, to_partial_data, to_plain_data};
 use crate::template::values::errors::template_error;
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
@@ -19,6 +19,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("dict", dict_from_pairs),
     ("dict_kv", |v, c| Ok(Value::from(Map::from_iter([(c.required_data(0, "key")?, v.clone())])))),
 ];
+
+/// The filters that receive unknown values within their input, since they do not read them.
+pub(crate) const REARRANGING_FILTERS: &[&str] = &["combine", "dict2items"];
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
     &[("items", |_, c| dict_to_tuples(&c.value)), ("dictsort", |_, c| dictsort(c))];
@@ -73,7 +76,8 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     {
         return Err(template_error(format!("`{list_merge}` is not a valid list merge mode")));
     }
-    let terms = std::iter::once(value.clone()).chain(call.positional_data()?);
+    let others = call.positional.iter().map(to_partial_data).collect::<Result<Vec<_>, _>>()?;
+    let terms = std::iter::once(value.clone()).chain(others);
     let flattened = terms.flat_map(|term| match term {
         Value::List(nested) => nested.to_vec(),
         single => vec![single],
@@ -81,6 +85,10 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     let dicts: Vec<Value> = flattened
         .filter(|v| *v != Value::Null && !matches!(v.as_str(), Some("None" | "null")))
         .collect();
+    // Merging lists compares their items, and the dictionaries themselves.
+    for term in dicts.iter().filter(|term| term.as_map().is_none() || list_merge != "replace") {
+        into_plain_data(term.clone())?;
+    }
     let mut result = Map::default();
     for other in dicts.iter().rev() {
         let Some(base) = other.as_map() else {
@@ -109,6 +117,7 @@ fn merge_dicts(base: &Map, overlay: &Map, recursive: bool, list_merge: &str) -> 
             (Some(Value::Map(old)), Value::Map(new)) if recursive => {
                 Value::from(merge_dicts(old, new, true, list_merge))
             }
+            (Some(old @ Value::Unknown(_)), Value::Map(_)) if recursive => old.clone(),
             (Some(Value::List(old)), Value::List(new)) => {
                 Value::list(merge_lists(old, new, list_merge))
             }

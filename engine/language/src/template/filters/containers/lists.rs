@@ -5,7 +5,9 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::scope::omit::is_omitted;
 use crate::template::values::call_arguments::{Call, ValueFilter, to_int};
 use crate::template::values::containers::list;
-use crate::template::values::convert::{list_of, python_type, text_of, to_jinja, to_plain_data};
+use crate::template::values::convert::{
+    list_of, python_type, text_of, to_jinja, to_partial_data, to_plain_data,
+};
 use crate::template::values::errors::{record_missing_variable, template_error};
 use crate::template::values::sequences::{self, items, tuple};
 use crate::template::values::{comparison, limits};
@@ -92,7 +94,7 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
         limits::check_item_count(out.len())
     }
     // Reject values that are undefined, unknown, too large or not iterable.
-    list_of(&to_plain_data(&call.value)?)?;
+    list_of(&to_partial_data(&call.value)?)?;
     let mut out = Vec::new();
     flatten_into(
         &call.value,
@@ -114,11 +116,11 @@ fn subelements(call: &Call) -> Result<JinjaValue, Error> {
         other @ Value::List(_) => list_of(&other)?,
         _ => return Err(template_error("subelements must be a list or a string")),
     };
-    let pairs = subelements::subelements(
-        &to_plain_data(&call.value)?,
-        &path,
-        call.flag(1, "skip_missing")?,
-    )?;
+    let mut value = to_partial_data(&call.value)?;
+    if !subelements::has_known_lists(&value, &path) {
+        value = to_plain_data(&call.value)?;
+    }
+    let pairs = subelements::subelements(&value, &path, call.flag(1, "skip_missing")?)?;
     Ok(rows_to_tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
 }
 

@@ -33,6 +33,23 @@ pub(crate) fn subelements(
     Ok(out)
 }
 
+/// Returns true if unknown values in the items decide neither which nested lists exist nor how long
+/// they are.
+pub(crate) fn has_known_lists(value: &Value, path: &[Value]) -> bool {
+    let is_known = |item: &Value| {
+        let mut levels = std::iter::successors(Some((item, path)), |(current, path)| {
+            let (key, rest) = path.split_first()?;
+            Some((current.as_map()?.get(key)?, rest))
+        });
+        item.get("skipped").is_none()
+            && levels.all(|(level, _)| !matches!(level, Value::Unknown(_)))
+    };
+    match value {
+        Value::Map(items) => items.values().all(is_known),
+        _ => value.as_list().is_some_and(|items| items.iter().all(is_known)),
+    }
+}
+
 /// Returns the list at a path in a dictionary, or the first key of the path that is missing.
 fn sublist<'v, 'p>(
     item: &'v Value,

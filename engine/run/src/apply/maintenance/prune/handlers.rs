@@ -127,7 +127,7 @@ impl Notifications {
                 }
                 None => warnings.add_with_hints(
                     host,
-                    format!("the handler `{name}` does not run for the pruned resources that notified it, because it no longer exists"),
+                    format!("the handler `{name}` does not run for the pruned resources that notified it, because no play of this host has it"),
                     vec!["restart or reload the affected service yourself".into()],
                 ),
             }

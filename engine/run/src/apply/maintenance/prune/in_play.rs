@@ -35,6 +35,7 @@ struct Outlook {
     /// True if no task of any play can.
     is_all_declared: bool,
     has_waves: bool,
+    has_later_plays: bool,
     /// True if a command in the rest of this play may still need the old files.
     may_migrate: bool,
 }
@@ -95,6 +96,7 @@ impl Outlook {
             is_all_declared: is_play_declared && !has_other_plays && !later.iter().any(may_declare),
             may_migrate: in_play.iter().any(|step| may_migrate(batch, step)),
             has_waves: batch.instance.batch.len() < batch.instance.all_hosts.len(),
+            has_later_plays: !lock(&run.upcoming_plays).is_empty(),
             in_play,
             later,
         })
@@ -124,7 +126,8 @@ impl Outlook {
             }
             PrunePoint::UnitStart => !in_stage.any(|step| step.is_include()),
             PrunePoint::Handlers => self.has_waves || has_tasks_left || has_notifications,
-            PrunePoint::EndOfBatch => self.has_waves || has_tasks_left,
+            // A later play may end the run by failing on other hosts, and must not delay a revocation.
+            PrunePoint::EndOfBatch => self.has_waves || has_tasks_left || self.has_later_plays,
         }
     }
 

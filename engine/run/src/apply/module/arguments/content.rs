@@ -229,8 +229,12 @@ pub(crate) fn find_source_file(
         let noun = if subdirectory == "templates" { "template" } else { "file" };
         let error = Diagnostic::input(format!("{noun} `{name}` does not exist")).at(location);
         let similar_name = directories.iter().find_map(|dir| language::files::similar_file_name(&dir.join(&requested_path)));
-        let mut error = error.note(format!("looked in {}", language::files::format_path_list(&directories)));
+        let mut error = error.note(format!("looked on the controller, in {}", language::files::format_path_list(&directories)));
         error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
+        let module = playbook::short_name(&ctx.task.action.module);
+        if subdirectory == "files" && crate::apply::outcome::no_log::declared_argument(module, "remote_src").is_some() {
+            error = error.hint("if the file is on the host, set `remote_src: true`");
+        }
         let remote_src_hint = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
         error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote_src_hint}"));
         Box::new(error)

@@ -77,6 +77,7 @@ impl DeclarationBuilder<'_> {
             &[],
         );
         declaration.resource.part = part;
+        declaration.is_entry = resource.is_independent_part;
         declaration.part_attributes =
             resource.part_sources.iter().map(|source| source.argument.to_owned()).collect();
         declaration.is_partial = is_edit || resource.effect == Effect::Update && kind.is_path();

@@ -1,0 +1,109 @@
+//! The list that gives each change of a pull request comment one visible line.
+
+use super::head::truncate_line;
+use super::{action_verb, fit};
+use crate::plan::outline::{self, Outline, format_machines};
+use crate::plan::overview::Overview;
+use crate::similar_messages::replace_host_name;
+use indexmap::{IndexMap, IndexSet};
+use plan::{HostResult, PlannedChange, PlannedResult};
+use protocol::change::Action;
+use protocol::model::kind::Kind;
+use terminal::escape::markdown::{code, escape_inline};
+
+/// A longer list would bury what follows it.
+const MAX_LINES: usize = 40;
+/// Longer commands are cut.
+const MAX_NAME_CHARS: usize = 120;
+
+/// What hosts must have in common to share a line.
+#[derive(PartialEq, Eq, Hash)]
+struct Key<'a> {
+    /// The line, with a placeholder for the host's name.
+    text: String,
+    delegate: Option<&'a str>,
+    is_drift: bool,
+}
+
+struct Line<'a> {
+    /// The line on the first host.
+    text: String,
+    hosts: IndexSet<&'a str>,
+    affects_service: bool,
+}
+
+/// Lists the changes in the order of their tasks, except for the destructive ones.
+pub(super) fn render<'a>(
+    overview: &Overview<'a>,
+    outline: &Outline<'a>,
+    max_bytes: usize,
+) -> String {
+    let mut lines: IndexMap<Key<'a>, Line<'a>> = IndexMap::new();
+    for HostResult { play_index, task_index, task, host, row, .. } in overview.plan.results() {
+        if row.failed || !row.is_reportable() {
+            continue;
+        }
+        let mut add = |number: Option<usize>, text: String, general: String, affects_service| {
+            let is_drift = overview.annotations.is_drift(play_index, task_index, host, number);
+            let key = Key { text: general, delegate: row.delegate.as_deref(), is_drift };
+            let new = || Line { text, hosts: IndexSet::new(), affects_service };
+            lines.entry(key).or_insert_with(new).hosts.insert(host);
+        };
+        let task_name = outline.task_label(task).name;
+        if row.changes.is_empty() && row.is_unknown() {
+            let text = format!("**may run** {}", escape_inline(&truncate_line(task_name)));
+            add(None, text.clone(), text, false);
+        }
+        for (number, change) in row.changes.iter().enumerate() {
+            if change.destruction().is_none() && !change.needed {
+                let name = if change.name.is_empty() { task_name } else { &change.name };
+                let general = replace_host_name(name, host);
+                let [text, general] = [name, general.as_deref().unwrap_or(name)]
+                    .map(|name| describe(change, name, row));
+                add(Some(number), text, general, Kind::of(&change.kind).is_service());
+            }
+        }
+    }
+    let total = lines.len();
+    // Restarts come last in a run, but must not be the lines that are left out.
+    let mut room = MAX_LINES.saturating_sub(lines.values().filter(|it| it.affects_service).count());
+    lines.retain(|_, line| {
+        let is_kept = line.affects_service || room > 0;
+        room -= usize::from(is_kept && !line.affects_service);
+        is_kept
+    });
+    let item = |(key, line): (&Key<'_>, &Line<'_>)| {
+        let hosts = overview.describe_hosts(line.hosts.iter().copied().collect(), true);
+        let text = if line.hosts.len() > 1 { &key.text } else { &line.text };
+        let drift = if key.is_drift { ", as drift" } else { "" };
+        format!("- {text} on {}{drift}\n", escape_inline(&format_machines(hosts, key.delegate)))
+    };
+    let mut items: Vec<String> = lines.iter().map(item).collect();
+    items.extend(
+        (total > items.len()).then(|| format!("- … and {} more below\n", total - items.len())),
+    );
+    fit::join_items(&items, max_bytes)
+}
+
+fn describe(change: &PlannedChange, name: &str, row: &PlannedResult) -> String {
+    let may = if row.is_unknown() { "may " } else { "" };
+    let field = |name: &str| change.fields.iter().find(|field| field.name == name);
+    let state = field("state").filter(|_| change.action != Action::Create);
+    let verb = match state.and_then(|state| state.after.as_str()) {
+        Some("restarted") => format!("**{may}restart** "),
+        Some("reloaded") => format!("**{may}reload** "),
+        Some("started") => format!("**{may}start** "),
+        Some("stopped") => format!("**{may}stop** "),
+        _ if change.action == Action::Run => format!("**{may}run** "),
+        _ => action_verb(change.action, row),
+    };
+    let mut shown: String =
+        name.trim().lines().next().unwrap_or_default().chars().take(MAX_NAME_CHARS).collect();
+    shown.extend((shown.len() < name.trim().len()).then_some('…'));
+    let version = field("version").filter(|field| field.diff.is_none()).map(|field| {
+        let (before, after) = outline::format_values(change.action, field);
+        let before = before.map(|before| format!(" {} →", code(&truncate_line(&before))));
+        format!("{} {}", before.unwrap_or_default(), code(&truncate_line(&after)))
+    });
+    format!("{verb}{} {}{}", escape_inline(&change.kind), code(&shown), version.unwrap_or_default())
+}

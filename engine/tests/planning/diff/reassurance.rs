@@ -1,0 +1,96 @@
+//! A diff never says that all is well because it has not looked.
+
+use super::*;
+
+const MARKDOWN: &str = "diff -i hosts.yaml --base HEAD --format markdown";
+
+#[test]
+fn the_comment_shows_its_changes_without_a_click() {
+    let site = "
+- hosts: all
+  tasks:
+    - {copy: {dest: /etc/relay.conf, content: size=10}, when: inventory_hostname == 'db-1', notify: Restart}
+  handlers:
+    - {name: Restart, systemd: {name: relay, state: restarted}}";
+    let project = repository(&[("site.yaml", site)]);
+    edit(&project, "site.yaml", "10", "25");
+    let comment = project.run(0, MARKDOWN);
+    insta::assert_snapshot!(comment.split("<details>").next().unwrap());
+}
+
+#[test]
+fn a_changed_task_with_the_tag_never_is_not_evaluated() {
+    let tasks = "
+    - copy: {dest: /etc/motd, content: hello}
+    - copy: {dest: /etc/asset, content: 'old {{ owner }}'}
+      tags: [register, never]";
+    let project = repository(&[("site.yaml", &playbook(tasks)), ("group_vars/db", "owner: ann")]);
+    for (file, old, new) in [("site.yaml", "old", "new"), ("group_vars/db", "ann", "bob")] {
+        edit(&project, file, old, new);
+        let report = project.run(2, &format!("{DIFF} --detailed-exitcode"));
+        assert!(report.contains("the tag `never`") && !report.contains("no changes."), "{report}");
+        commit(&project);
+    }
+    edit(&project, "site.yaml", "hello", "welcome");
+    assert!(!project.run(0, DIFF).contains("never"));
+}
+
+#[test]
+fn only_new_warnings_are_in_the_comment() {
+    let site = playbook("\n    - package: {name: '{{ packages }}'}");
+    let project =
+        repository(&[("site.yaml", &site), ("group_vars/db", "a: 1\na: 1\npackages: [git]\n")]);
+    project.write("group_vars/db", "a: 1\na: 1\npackages: [git]\npackages: [htop]\n");
+    let warnings = run_json(&project, 0, DIFF)["warnings"].to_string();
+    assert!(warnings.contains("key `packages`") && !warnings.contains("key `a`"), "{warnings}");
+    commit(&project);
+    edit(&project, "site.yaml", "hosts: db", "hosts: bd");
+    assert!(run_json(&project, 0, DIFF)["warnings"].to_string().contains("bd"));
+}
+
+#[test]
+fn an_unchanged_vault_excuses_no_lost_variable() {
+    let tasks = "
+    - {copy: {dest: /etc/shop, content: x}, register: conf}
+    - {command: reload, when: conf is changed}";
+    let vault = |digits: &str| format!("$ANSIBLE_VAULT;1.1;AES256\n{digits}\n");
+    let project = repository(&[("site.yaml", &playbook(tasks)), ("group_vars/db", &vault("3030"))]);
+    edit(&project, "site.yaml", "register: conf", "register: shop_settings");
+    assert!(project.run(3, DIFF).contains("no readable file defines `conf`"));
+    project.write("group_vars/db", vault("3131"));
+    project.run(0, DIFF);
+}
+
+#[test]
+fn keys_that_an_exclusive_task_deletes_are_removals() {
+    let tasks = "
+    - authorized_key: {user: root, key: 'ssh-ed25519 AAAA{{ item }} {{ item }}@example.org'}
+      loop: [ann, bob, eve]";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    edit(&project, "site.yaml", "user: root", "user: root, exclusive: true");
+    let report = project.run(0, DIFF);
+    let removals: Vec<&str> =
+        report.lines().filter(|line| line.contains("removes SSH key")).collect();
+    let names = ["ann@", "bob@", "eve@"].map(|name| removals.concat().contains(name));
+    assert!(names == [true, true, false] && !report.contains("--prune"), "{report}");
+}
+
+#[test]
+fn an_unknown_fact_leaves_the_rest_of_its_container_known() {
+    let variables = "
+sites: {shop: {text: old, names: [a]}, status: {text: '{{ ansible_hostname }}', names: [b]}}";
+    for (items, content) in [
+        ("sites | dict2items", "item.value.text"),
+        ("sites | combine({'x': {'text': 1}}, recursive=true) | dict2items", "item.value.text"),
+        ("[[sites.shop], [sites.status]] | flatten", "item.text"),
+        ("sites | subelements('names')", "item.0.text"),
+    ] {
+        let tasks = format!(
+            "\n    - copy: {{dest: '/etc/site{{{{ n }}}}', content: '{{{{ {content} }}}}'}}
+      loop: \"{{{{ {items} }}}}\"\n      loop_control: {{index_var: n}}"
+        );
+        let project = repository(&[("site.yaml", &playbook(&tasks)), ("group_vars/db", variables)]);
+        edit(&project, "group_vars/db", "old", "new");
+        assert_eq!(changes(&project), ["db-1 ~ file /etc/site0; content: old -> new"], "{items}");
+    }
+}

@@ -1,0 +1,58 @@
+//! Remembers the services that an apply has just started, so that a wait for one of them can end when
+//! it dies.
+
+use super::Scope;
+use crate::Host;
+use protocol::change::Change;
+use protocol::model::kind::Kind;
+
+/// The units that were started since the last change that may have started something else.
+#[derive(Default)]
+struct RecentlyStarted(Vec<(Scope, String)>);
+
+/// The recently started services that have failed, or that systemd keeps restarting.
+#[doc(hidden)]
+pub struct DeadServices {
+    /// Their names and last log lines.
+    pub report: String,
+    /// True if all have failed for good, so that waiting is of no use.
+    pub is_final: bool,
+}
+
+impl Host {
+    pub(super) fn remember_started_unit(&mut self, scope: Scope, name: &str) {
+        let started = &mut self.memory.agent.get_or_default::<RecentlyStarted>().0;
+        started.retain(|(_, other)| other != name);
+        started.push((scope, name.to_owned()));
+    }
+
+    /// Forgets the started services if a change may start another process that a task waits for.
+    pub(crate) fn forget_started_units_after(&mut self, change: &Change) {
+        let kind = Kind::of(&change.kind);
+        if kind.is_event()
+            || kind.is_workload()
+            || kind.is_service() && kind != Kind::Unit
+            || kind == Kind::Package
+        {
+            self.memory.agent.take::<RecentlyStarted>();
+        }
+    }
+
+    /// Returns the recently started services that are down, if there are any.
+    #[doc(hidden)]
+    pub fn dead_services(&mut self) -> Option<DeadServices> {
+        let started = self.memory.agent.get::<RecentlyStarted>()?.0.clone();
+        let mut dead = DeadServices { report: String::new(), is_final: true };
+        for (scope, name) in started {
+            let mut units = self.units(scope);
+            let unit = units.systemctl_show(&name).ok()?;
+            dead.is_final &= unit.has_failed();
+            if unit.has_failed() || unit.is_auto_restarted() {
+                let state = if unit.has_failed() { "has failed" } else { "keeps exiting" };
+                let log = units.recent_log(&name);
+                dead.report += &format!("\n{name} {state}:\n{}", log.trim_end());
+            }
+        }
+        (!dead.report.is_empty()).then_some(dead)
+    }
+}
