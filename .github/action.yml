@@ -2,7 +2,7 @@ name: engine
 description: Show what a pull request changes on your hosts as a comment, or apply a reviewed plan
 inputs:
   command:
-    description: "Command to run: `diff`, `plan`, `apply`, `install` to only install, or `comment` to post the report of the workflow run that triggered this one"
+    description: "Command to run: `diff`, `plan`, `apply`, `install` to only install, `comment` to post the report of the workflow run that triggered this one, or `approval` to check that a maintainer has approved that run's commit"
     default: plan
   working-directory:
     description: Directory of the Ansible project. Other paths are relative to it
@@ -14,7 +14,7 @@ inputs:
     description: Playbooks for `diff` and `plan`, one per line; defaults to site.yaml
     default: ""
   requirements:
-    description: Requirements files to install, one per line, or `auto` for those in the project's directory, roles/ and collections/
+    description: Requirements files to install, one per line, or `auto` to find them in the project's directory and below it
     default: ""
   cache:
     description: Whether to cache the build of engine and the downloaded requirements (`true` or `false`)
@@ -27,6 +27,9 @@ inputs:
     default: ""
   base:
     description: Revision to compare with. For `diff` of a pull request's merge commit, the default is the target branch
+    default: ""
+  pull-request:
+    description: Pull request whose approved commit `plan` runs on, from the output of `approval`
     default: ""
   snapshot:
     description: Snapshot file for `diff`; if the file does not exist, `diff` runs without it
@@ -41,7 +44,7 @@ inputs:
     description: Plan file that `plan` writes and `apply` reads
     default: plan.json
   comment:
-    description: Whether `diff` and `plan` post their report as a pull request comment (`true` or `false`)
+    description: Whether `diff`, `plan` and `apply` post their result in a pull request comment (`true` or `false`)
     default: "true"
   artifact:
     description: Whether to upload the HTML and Markdown reports as an artifact (`true` or `false`)
@@ -86,6 +89,12 @@ outputs:
   report:
     description: Directory that contains `plan.html` and `plan.md`
     value: ${{ steps.prepare.outputs.report }}
+  commit:
+    description: Commit that a maintainer has approved, for `approval`; empty if there is none
+    value: ${{ steps.approval.outputs.commit }}
+  pull-request:
+    description: Number of the approved commit's pull request
+    value: ${{ steps.approval.outputs.pull-request }}
 runs:
   using: composite
   steps:
@@ -99,9 +108,20 @@ runs:
         PLAYBOOK: ${{ inputs.playbook }}
         DIRECTORY: ${{ inputs.working-directory }}
       run: bash "$GITHUB_ACTION_PATH/action/prepare.sh"
+    - name: Check the approval
+      id: approval
+      if: inputs.command == 'approval'
+      shell: bash
+      env:
+        GH_TOKEN: ${{ inputs.token }}
+        GH_ENTERPRISE_TOKEN: ${{ inputs.token }}
+        REPOSITORY: ${{ github.repository }}
+        DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+        HEAD_SHA: ${{ github.event.workflow_run.head_sha }}
+      run: bash "$GITHUB_ACTION_PATH/action/approval.sh"
     - name: Choose the version
       id: version
-      if: inputs.command != 'comment'
+      if: steps.prepare.outputs.needs-engine == 'true'
       shell: bash
       env:
         ENGINE_REPOSITORY: ${{ github.server_url }}/${{ github.action_repository }}
@@ -117,7 +137,7 @@ runs:
         key: ${{ steps.version.outputs.cache-key }}
         path: ${{ runner.temp }}/engine
     - name: Install
-      if: inputs.command != 'comment'
+      if: steps.prepare.outputs.needs-engine == 'true'
       shell: bash
       env:
         ENGINE_REPOSITORY: ${{ steps.version.outputs.repository }}
@@ -134,14 +154,14 @@ runs:
         path: ${{ runner.temp }}/engine
     - name: Restore requirements
       id: requirements-cache
-      if: inputs.command != 'comment' && inputs.requirements != '' && inputs.cache == 'true'
+      if: steps.prepare.outputs.needs-engine == 'true' && inputs.requirements != '' && inputs.cache == 'true'
       uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
-        key: engine-requirements-${{ hashFiles('**/requirements*.y*ml', '**/requirements*.lock') }}
+        key: engine-requirements-${{ hashFiles('**/*requirements*.y*ml', '**/*requirements*.lock') }}
         path: ${{ runner.temp }}/engine-downloads
     - name: Install requirements
       id: requirements
-      if: inputs.command != 'comment' && inputs.requirements != ''
+      if: steps.prepare.outputs.needs-engine == 'true' && inputs.requirements != ''
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
@@ -177,12 +197,23 @@ runs:
         INVENTORY: ${{ inputs.inventory }}
         PLAYBOOK: ${{ inputs.playbook }}
         BASE: ${{ inputs.base }}
+        APPROVED_SHA: ${{ inputs.pull-request && (github.event.workflow_run.head_sha || 'none') }}
         SNAPSHOT: ${{ steps.snapshot.outputs.file || inputs.snapshot }}
         ALLOW_UNREACHABLE: ${{ inputs.allow-unreachable }}
         ARGUMENTS: ${{ inputs.arguments }}
         PLAN: ${{ inputs.plan }}
         REPORT: ${{ steps.prepare.outputs.report }}
       run: bash "$GITHUB_ACTION_PATH/action/plan.sh"
+    - name: Apply
+      id: apply
+      if: inputs.command == 'apply'
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        ARGUMENTS: ${{ inputs.arguments }}
+        PLAN: ${{ inputs.plan }}
+        REPORT: ${{ steps.prepare.outputs.report }}
+      run: bash "$GITHUB_ACTION_PATH/action/apply.sh"
     - name: Upload
       id: upload
       if: ${{ !cancelled() && inputs.artifact == 'true' && steps.plan.outputs.exit-code != '' }}
@@ -196,8 +227,8 @@ runs:
     # This also runs after a failure, or else the report of an earlier commit would remain.
     - name: Comment
       if: >-
-        ${{ !cancelled() && steps.prepare.outputs.report != '' && (inputs.command == 'comment' ||
-        (inputs.command == 'diff' || inputs.command == 'plan') && inputs.comment == 'true' && github.event.pull_request.number) }}
+        ${{ !cancelled() && steps.prepare.outputs.report != '' && (inputs.command == 'comment' || inputs.comment == 'true' &&
+        (inputs.command == 'apply' || (inputs.command == 'diff' || inputs.command == 'plan') && (inputs.pull-request || github.event.pull_request.number))) }}
       shell: bash
       env:
         GH_TOKEN: ${{ inputs.token }}
@@ -207,19 +238,12 @@ runs:
         ENVIRONMENT: ${{ steps.prepare.outputs.environment }}
         REPORT: ${{ steps.prepare.outputs.report }}
         ARTIFACT_URL: ${{ steps.upload.outputs.artifact-url }}
-        PULL_REQUEST: ${{ github.event.pull_request.number }}
-        RUN_ID: ${{ github.event.workflow_run.id || github.run_id }}
+        PULL_REQUEST: ${{ inputs.pull-request || github.event.pull_request.number }}
+        IS_APPROVED: ${{ inputs.pull-request != '' }}
+        APPLIED_COMMITS: ${{ steps.apply.outputs.commits || github.sha }}
+        RUN_ID: ${{ inputs.command == 'comment' && github.event.workflow_run.id || github.run_id }}
         HEAD_SHA: ${{ github.event.workflow_run.head_sha || github.event.pull_request.head.sha }}
         HEAD_BRANCH: ${{ github.event.workflow_run.head_branch }}
         HEAD_REPOSITORY: ${{ github.event.workflow_run.head_repository.full_name || github.event.pull_request.head.repo.full_name }}
-      run: bash "$GITHUB_ACTION_PATH/action/comment.sh"
-    - name: Apply
-      if: inputs.command == 'apply'
-      shell: bash
-      working-directory: ${{ inputs.working-directory }}
-      env:
-        ARGUMENTS: ${{ inputs.arguments }}
-        PLAN: ${{ inputs.plan }}
-      run: |
-        eval "arguments=($ARGUMENTS)"
-        engine apply --yes "${arguments[@]}" "$PLAN"
+      # An apply's status must depend only on the hosts.
+      run: bash "$GITHUB_ACTION_PATH/action/comment.sh" || [ "$COMMAND" = apply ]

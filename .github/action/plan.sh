@@ -6,6 +6,16 @@ set -eo pipefail
 MAX_REPORT_BYTES=60000
 EXIT_UNREACHABLE=4
 
+# True if a diff's JSON lists only changed files that no playbook uses, such as a README.
+is_unrelated() { # FILE
+  awk '
+    /^    "/ { in_files = $1 == "\"files\":"; has_files += in_files }
+    in_files && /^        "path":/ { related++ }
+    in_files && /^        "reason": "not part of any playbook"/ { related-- }
+    END { exit related || !has_files }
+  ' "$1"
+}
+
 arguments=()
 # shellcheck disable=SC2153 # action.yml sets ARGUMENTS.
 eval "arguments=($ARGUMENTS)"
@@ -35,6 +45,26 @@ if [ -z "$INVENTORY" ] && [ -e hosts.yaml ]; then INVENTORY=hosts.yaml; fi
 sources=()
 while read -r line; do sources+=(${line:+-i "$line"}); done <<<"$INVENTORY"
 while read -r line; do sources+=(${line:+"$line"}); done <<<"$PLAYBOOK"
+
+if [ -n "$APPROVED_SHA" ]; then
+  if [ "$(git rev-parse HEAD)" != "$APPROVED_SHA" ]; then
+    echo "::error::The pull-request input requires a workflow_run event, and a checkout of the approved commit"
+    exit 1
+  fi
+  # For this event, GITHUB_SHA is the latest commit of the default branch.
+  if ! fork_point=$(git merge-base "$GITHUB_SHA" HEAD); then
+    echo "::error::The target branch is not in the checkout; set fetch-depth: 0 for actions/checkout"
+    exit 1
+  fi
+  BASE=${BASE:-$fork_point}
+  [ "$fork_point" = "$GITHUB_SHA" ] || touch "$REPORT/behind"
+  if engine diff --affected --format json --base "$fork_point" "${sources[@]}" >"$REPORT.json" && is_unrelated "$REPORT.json"; then
+    echo "::notice::No Ansible content changed, so there is nothing to plan"
+    echo true >"$REPORT/unrelated"
+    printf '%s\n' changes=false exit-code=0 >>"$GITHUB_OUTPUT"
+    exit 0
+  fi
+fi
 arguments=("${sources[@]}" ${BASE:+--base "$BASE"} "${arguments[@]}")
 
 # An existing file must not pass for the result of a run that fails early.
@@ -53,6 +83,8 @@ if [ -s "$PLAN" ]; then
   if [ "$COMMAND" = plan ]; then
     engine show "$PLAN" --format markdown --max-bytes $MAX_REPORT_BYTES >"$REPORT/plan.md"
     engine show "$PLAN" --format html >"$REPORT/plan.html"
+  elif [ $code = 0 ] && is_unrelated "$PLAN"; then
+    echo true >"$REPORT/unrelated"
   fi
   # This avoids jq, which self-hosted runners may lack. Only top-level fields are indented by two spaces.
   awk -F '[": ,]+' -v command="$COMMAND" '

@@ -4,9 +4,10 @@ set -euo pipefail
 export LC_ALL=C
 
 case $COMMAND in
-  diff | plan | apply | install | comment) ;;
+  diff | plan | apply | install) echo needs-engine=true >>"$GITHUB_OUTPUT" ;;
+  comment | approval) ;;
   *)
-    printf '::error::Unknown command %q; use diff, plan, apply, install or comment\n' "$COMMAND"
+    printf '::error::Unknown command %q; use diff, plan, apply, install, comment or approval\n' "$COMMAND"
     exit 1
     ;;
 esac

@@ -8,21 +8,46 @@ if [ "$COMMAND" = diff ] && [[ $GITHUB_EVENT_NAME =~ ^(pull_request_target|workf
   exit 1
 fi
 
-files=()
+# Prints the tracked requirements files, except those of roles, collections and tests. Playbooks and other tools' files can have such names too.
+find_requirements() {
+  git -c core.quotePath=false ls-files '*requirements*.yml' '*requirements*.yaml' |
+    grep -E 'requirements[^/]*$' | grep -vE '(^|/)(\.[^/]*|roles/[^/]*|ansible_collections|tasks|molecule|tests?|examples?|docs)/' |
+    while IFS= read -r file; do
+      if grep -qsE '^(roles:|collections:| *- +(src|name):)' "./$file" &&
+        ! grep -qE '^[- ]*(hosts|[a-z.]*import_playbook|dependencies):' "./$file"; then
+        printf '%s\n' "$file"
+      fi
+    done
+}
+
+# One private role must not prevent the report. Unlike `engine install`, this adds no lock file, and keeps the installed versions.
+try_install() { # FILE
+  engine galaxy install --ignore-errors -r "$1" || echo "::warning::Some requirements are not installed"
+}
+
+files=() other_files=()
 if [ "$REQUIREMENTS" = auto ]; then
   for file in {,roles/,collections/}requirements.{yml,yaml}; do
     if [ -f "$file" ]; then files+=("$file"); fi
   done
+  mapfile -t other_files < <(find_requirements | grep -vxE '(roles/|collections/)?requirements\.ya?ml')
 else
   mapfile -t files < <(grep . <<<"$REQUIREMENTS")
 fi
 
 if [ "$COMMAND" = plan ] || [ "$COMMAND" = apply ]; then
-  [ ${#files[@]} = 0 ] || engine install "${files[@]/#/--requirements=}"
+  if [ ${#files[@]} != 0 ]; then
+    engine install "${files[@]/#/--requirements=}"
+  elif [ ${#other_files[@]} != 0 ] && engine install "${other_files[@]/#/--requirements=}"; then
+    other_files=()
+  fi
 else
-  # One private role must not prevent the report. Unlike `engine install`, this adds no lock file to the branch.
-  for file in "${files[@]}"; do
-    engine galaxy install --ignore-errors -r "$file" || echo "::warning::Some requirements are not installed, so more results are unknown"
-  done
+  for file in "${files[@]}"; do try_install "$file"; done
 fi
+for file in "${other_files[@]}"; do
+  # A diff uses each playbook's nearest ansible.cfg, which can set where roles are installed. A plan uses that of this directory.
+  directory=$(dirname "./$file")
+  until [ "$directory" = . ] || { [ "$COMMAND" = diff ] && [ -f "$directory/ansible.cfg" ]; }; do directory=$(dirname "$directory"); done
+  (file=$PWD/$file && cd "$directory" && try_install "$file")
+done
 if [ -d "$XDG_CACHE_HOME" ]; then echo has-downloads=true >>"$GITHUB_OUTPUT"; fi

@@ -1,4 +1,5 @@
 # Plans each merged commit on the real hosts. To approve a plan, run this workflow manually with the ID from the plan's summary.
+# The apply posts its result on the merged pull requests.
 # A push never applies, because most GitHub subscriptions cannot require reviewers for a private repository's environments.
 # Store SSH_KEY and KNOWN_HOSTS in both environments, and restrict both to the branch main.
 name: engine deploy
@@ -23,6 +24,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
+          submodules: recursive
       - name: Set up SSH
         env:
           SSH_KEY: ${{ secrets.SSH_KEY }}
@@ -54,10 +56,15 @@ jobs:
     if: github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     environment: production
+    permissions:
+      contents: read
+      actions: read
+      pull-requests: write
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
+          submodules: recursive
       - name: Download the approved plan
         env:
           GH_TOKEN: ${{ github.token }}
@@ -89,6 +96,7 @@ jobs:
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: apply
+          environment: production
           requirements: auto
           cache: true
           plan: ${{ runner.temp }}/plan.json

@@ -19,6 +19,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 2
+          submodules: recursive
           persist-credentials: false
       - uses: OWNER/engine/.github@COMMIT
         with:
