@@ -13,6 +13,7 @@
     ENGINE_REQUIREMENTS: ""
     # The shell evaluates these arguments, so never include untrusted input.
     ENGINE_ARGUMENTS: ""
+    GIT_SUBMODULE_STRATEGY: recursive
 
 .engine-setup:
   script: &engine-setup |
@@ -34,7 +35,22 @@
     # Docker runners make the checkout world-writable, and ansible.cfg is then read only if it is named.
     if [ -f ansible.cfg ]; then export ANSIBLE_CONFIG="${ANSIBLE_CONFIG:-./ansible.cfg}"; fi
     if [ -z "$ENGINE_INVENTORY" ] && [ -e hosts.yaml ]; then ENGINE_INVENTORY=hosts.yaml; fi
+
+    # Prints the tracked requirements files, except those of roles, collections and tests. Playbooks and other tools' files can have such names too.
+    find_requirements() {
+      git -c core.quotePath=false ls-files '*requirements*.yml' '*requirements*.yaml' |
+        grep -E 'requirements[^/]*$' | grep -vE '(^|/)(\.[^/]*|roles/[^/]*|ansible_collections|tasks|molecule|tests?|examples?|docs)/' |
+        while IFS= read -r file; do
+          if grep -qsE '^(roles:|collections:| *- +(src|name):)' "./$file" &&
+            ! grep -qE '^[- ]*(hosts|[a-z.]*import_playbook|dependencies):' "./$file"; then
+            printf '%s\n' "$file"
+          fi
+        done
+    }
+
+    other_requirements=''
     if [ "$ENGINE_REQUIREMENTS" = auto ]; then
+      other_requirements=$(find_requirements | grep -vxE '(roles/|collections/)?requirements\.ya?ml' || true)
       ENGINE_REQUIREMENTS=$(ls requirements.y*ml roles/requirements.y*ml collections/requirements.y*ml 2>/dev/null || true)
     fi
     eval "set -- $ENGINE_ARGUMENTS"
@@ -55,11 +71,31 @@
       engine "$command" $text "$@"
     )
 
+    # One private role must not prevent the report. Unlike `engine install`, this adds no lock file, and keeps the installed versions.
+    try_install() { # FILE
+      engine galaxy install --ignore-errors -r "$1" </dev/null || echo "warning: some requirements are not installed"
+    }
+
+    # True if a diff's JSON lists only changed files that no playbook uses, such as a README.
+    is_unrelated() { # FILE
+      awk '
+        /^    "/ { in_files = $1 == "\"files\":"; has_files += in_files }
+        in_files && /^        "path":/ { related++ }
+        in_files && /^        "reason": "not part of any playbook"/ { related-- }
+        END { exit related || !has_files }
+      ' "$1"
+    }
+
     sources=$(lines --inventory= "$ENGINE_INVENTORY" && lines '' "$ENGINE_PLAYBOOK")
 
 .engine-requirements:
   script: &engine-requirements |
-    [ -z "$ENGINE_REQUIREMENTS" ] || engine_with install "$(lines --requirements= "$ENGINE_REQUIREMENTS")"
+    if [ -n "$ENGINE_REQUIREMENTS" ]; then
+      engine_with install "$(lines --requirements= "$ENGINE_REQUIREMENTS")"
+    elif [ -n "$other_requirements" ] && engine_with install "$(lines --requirements= "$other_requirements")"; then
+      other_requirements=''
+    fi
+    lines '' "$other_requirements" | while IFS= read -r file; do try_install "$file"; done
 
 # These functions need `token` and `work`.
 .engine-note-functions:
@@ -69,6 +105,8 @@
     max_attempts=5
     max_wait_seconds=900
     max_report_bytes=900000
+    # A diff's stage is `commit`. The later stages are `live plan of` and `apply of`.
+    stage=commit link='Job and HTML report' unrelated=''
 
     response_header() { # NAME
       tr -d '\r' <"$work/headers" | grep -i "^$1:" | tail -n 1 | cut -d ' ' -f 2-
@@ -116,23 +154,41 @@
       request GET "$project/merge_requests/$1" && cp "$work/body" "$work/merge-request" && sha=$(jq -r .sha "$work/merge-request")
     }
 
-    # Sets `note` to the ID of the environment's note, if there is one, and `state` to the line that names `sha` and `job`.
+    # Sets `note` to the ID of the environment's note, if there is one. Its third line, `old_state`, records the stage and the commit.
     find_note() {
       list "$notes?per_page=100&sort=asc" >"$work/notes" || return
       # Anyone can write the marker, so the author must match too.
       jq -s --argjson user "$user" --arg marker "$marker" \
         'map(select(.author.id == $user and (.body | split("\n")[1]) == $marker))[0] // empty' "$work/notes" >"$work/note"
       note=$(jq -r .id "$work/note")
-      state="<!-- commit $sha, job ${job:-none} -->"
+      old_state=$(jq -r '.body | split("\n")[2]' "$work/note")
+      state="<!-- $stage $sha, job ${job:-none} -->"
     }
 
-    # Creates or updates the note from $work/report.
+    # True if the note shows a later stage, which a slow or repeated job must not replace.
+    is_superseded() {
+      case $stage:$old_state in
+        *:'<!-- apply of '* | commit:"<!-- live plan of $sha,"*) return 0 ;;
+        *) return 1 ;;
+      esac
+    }
+
+    # Creates or updates the note from $work/report. If `unrelated` is set, no Ansible content changed, so it creates none.
     write_note() {
+      if [ -n "$unrelated" ]; then
+        [ -n "$note" ] || return 0
+        echo '### No Ansible content changed' >"$work/report"
+      fi
       {
         printf '%s\n' '<!-- engine plan -->' "$marker" "$state"
         # A branch controls the report, and GitLab would run a line such as `/merge` as a quick action of the token's user.
         tr -d '\000\r' <"$work/report" | sed -e '1{/^<!-- engine plan -->$/d;}' -e 's|^/|\\/|'
-        printf '\n%s\n' "\`$ENGINE_ENVIRONMENT\` at $sha${job:+ · [Job and HTML report]($job_url)}"
+        printf '\n%s\n' "\`$ENGINE_ENVIRONMENT\` at $sha${job:+ · [$link]($job_url)}"
+        # The plan and earlier attempts stay below an apply's result, if they fit.
+        if [ "$stage" = 'apply of' ] && [ "$(wc -c <"$work/note")" -le $max_report_bytes ]; then
+          printf '\n---\n\n'
+          jq -r .body "$work/note" | sed -e '1,3{/^<!-- .* -->$/d;}' -e 's|^/|\\/|'
+        fi
       } | jq -Rs '{body: .}' >"$work/payload"
       if [ -n "$note" ]; then set -- PUT "$notes/$note"; else set -- POST "$notes"; fi
       request "$@" -H 'Content-Type: application/json' --data-binary "@$work/payload"
@@ -149,10 +205,16 @@
   script:
     - *engine-setup
     - &engine-diff |
-      # One private role must not prevent the report. Unlike `engine install`, this adds no lock file to the branch.
-      lines '' "$ENGINE_REQUIREMENTS" | while read -r file; do
-        engine galaxy install --ignore-errors -r "$file" </dev/null || echo "warning: some requirements are not installed, so more results are unknown"
-      done
+      lines '' "$ENGINE_REQUIREMENTS" | while read -r file; do try_install "$file"; done
+      lines '' "$other_requirements" | while IFS= read -r file; do (
+        # A diff uses each playbook's nearest ansible.cfg, which can set where roles are installed.
+        directory=$(dirname "./$file")
+        file=$PWD/$file
+        until [ "$directory" = . ] || [ -f "$directory/ansible.cfg" ]; do directory=$(dirname "$directory"); done
+        cd "$directory" || exit
+        [ "$directory" = . ] || export ANSIBLE_CONFIG=./ansible.cfg
+        try_install "$file"
+      ); done
       # The first variable is set only if the checkout is the result of merging into that commit.
       base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
       if curl -fsSL --retry 4 -H "JOB-TOKEN: $CI_JOB_TOKEN" -o "$work/snapshot.json" "$snapshot_url"; then
@@ -163,7 +225,9 @@
       rm -rf "$report" && mkdir "$report"
       echo "${CI_MERGE_REQUEST_SOURCE_BRANCH_SHA:-$CI_COMMIT_SHA}" >"$report/commit"
       code=0
-      engine_with diff "$sources" --base "$base" --report "markdown=$report/plan.md" --report "html=$report/plan.html" "$@" || code=$?
+      engine_with diff "$sources" --base "$base" --report "markdown=$report/plan.md" --report "html=$report/plan.html" \
+        --report "json=$work/diff.json" "$@" || code=$?
+      if [ $code = 0 ] && is_unrelated "$work/diff.json"; then echo true >"$report/unrelated"; fi
     - '[ $code = 0 ] || exit $code'
   artifacts:
     when: always
@@ -203,11 +267,12 @@
         command -v jq >/dev/null || { apt-get update -qq && apt-get install -qq jq; }
         printf '%s\n' '### No report for this commit' '' "The job's log shows why." >"$work/report"
         [ ! -s "$report/plan.md" ] || cp "$report/plan.md" "$work/report"
+        [ ! -f "$report/unrelated" ] || unrelated=true
         find_user
         find_merge_request "$CI_MERGE_REQUEST_IID"
         find_note
         # A slow job must not replace the report of a newer commit.
-        [ "$sha" != "$(cat "$report/commit")" ] || write_note
+        [ "$sha" != "$(cat "$report/commit")" ] || is_superseded || write_note
       fi
       [ $code = 0 ] || exit $code
 
@@ -249,14 +314,16 @@
       download_report() {
         request GET "$source/jobs/$job/artifacts/engine-report/commit" || { is_unavailable; return; }
         [ "$(head -n 1 "$work/body")" = "$sha" ] || return 0
+        if request GET "$source/jobs/$job/artifacts/engine-report/unrelated" 2>/dev/null; then unrelated=true; else is_unavailable || return; fi
         request GET "$source/jobs/$job/artifacts/engine-report/plan.md" || { is_unavailable; return; }
         [ ! -s "$work/body" ] || [ "$(wc -c <"$work/body")" -gt $max_report_bytes ] || cp "$work/body" "$work/report"
       }
 
       update_note() { # IID
         find_merge_request "$1" && find_job && find_note || return
-        if [ -z "$note$job" ] || [ "$(jq -r '.body | split("\n")[2]' "$work/note")" = "$state" ]; then return 0; fi
+        if [ -z "$note$job" ] || [ "$old_state" = "$state" ] || is_superseded; then return 0; fi
 
+        unrelated=''
         printf '%s\n' '### No report for this commit' '' 'The diff job has not finished, or failed before it wrote a report.' >"$work/report"
         [ -z "$job" ] || download_report || return
         write_note
@@ -270,6 +337,71 @@
         update_note "$iid" || failed="$failed !$iid"
       done
       [ -z "$failed" ] || { echo "error: cannot update the notes of$failed"; exit 1; }
+
+# Plans a merge request on the real hosts, and posts the plan. To approve that, run a pipeline for the default branch with the variable
+# ENGINE_APPROVED_COMMIT. GitLab allows this only to those who may merge into the protected branch, and no merge request can edit that pipeline.
+.engine-live-plan:
+  extends: .engine
+  rules:
+    - if: $ENGINE_APPROVED_COMMIT && $CI_PIPELINE_SOURCE =~ /^(web|api)$/ && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  variables:
+    GIT_DEPTH: "0"
+  environment:
+    name: $ENGINE_ENVIRONMENT
+    action: prepare
+  allow_failure:
+    exit_codes: [4]
+  script:
+    - |
+      token=${ENGINE_NOTES_TOKEN:-${ENGINE_REVIEW_TOKEN:?set it or ENGINE_NOTES_TOKEN to the token that posts the notes}}
+      work=$(mktemp -d)
+    - *engine-note-functions
+    - |
+      # Only the full ID is accepted, because another commit can have the same abbreviation.
+      list "$project/merge_requests?state=opened&per_page=100" >"$work/merge-requests"
+      iid=$(jq -s 'map(select(.sha == env.ENGINE_APPROVED_COMMIT and .target_branch == env.CI_DEFAULT_BRANCH).iid) | min // empty' \
+        "$work/merge-requests")
+      if [ -z "$iid" ]; then
+        echo "error: ENGINE_APPROVED_COMMIT is not the full ID of the latest commit of an open merge request into $CI_DEFAULT_BRANCH"
+        exit 1
+      fi
+      git fetch -q --no-recurse-submodules origin "refs/merge-requests/$iid/head"
+      # The branch may have moved since the check, so this names the commit.
+      git checkout -q --detach "$ENGINE_APPROVED_COMMIT"
+      if [ "$GIT_SUBMODULE_STRATEGY" != none ]; then
+        git submodule -q sync --recursive
+        git submodule -q update --init --recursive
+      fi
+    - *engine-setup
+    - *engine-requirements
+    - |
+      rm -rf "$report" && mkdir "$report"
+      fork_point=$(git merge-base "$CI_COMMIT_SHA" HEAD)
+      code=0
+      if engine_with diff "$sources" --affected --format json --base "$fork_point" >"$work/diff.json" && is_unrelated "$work/diff.json"; then
+        echo "No Ansible content changed, so there is nothing to plan."
+        unrelated=true
+      else
+        engine_with plan "$sources" --base "$fork_point" --out "$work/plan.json" "$@" || code=$?
+      fi
+      printf '%s\n' '### No live plan for this commit' '' "The job's log shows why." >"$work/report"
+      if [ -f "$work/plan.json" ]; then
+        engine show "$work/plan.json" --format html >"$report/plan.html"
+        {
+          printf '%s\n\n' '**Live plan** of the approved commit. A new push needs a new approval.'
+          [ "$fork_point" = "$CI_COMMIT_SHA" ] || printf '%s\n\n' 'The branch is behind its target, whose newer changes may appear as drift.'
+          engine show "$work/plan.json" --format markdown | sed '1{/^<!-- engine plan -->$/d;}'
+        } >"$work/report"
+      fi
+      stage='live plan of' job=$CI_JOB_ID job_url=$CI_JOB_URL
+      find_user
+      find_merge_request "$iid"
+      find_note
+      [ "$sha" != "$ENGINE_APPROVED_COMMIT" ] || is_superseded || write_note
+      [ $code = 0 ] || exit $code
+  artifacts:
+    when: always
+    paths: [engine-report/]
 
 # Plans a merged commit on the real hosts.
 .engine-plan:
@@ -297,25 +429,93 @@
     when: always
     paths: [engine-report/]
 
-# Applies the plan when someone starts this job, then publishes a snapshot for later diffs.
+# Applies the plan when someone starts this job, adds the result to the merged requests' notes, and publishes a snapshot for later diffs.
 .engine-apply:
   extends: .engine
   rules:
     - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
       when: manual
+  variables:
+    GIT_DEPTH: "0"
   environment:
     name: $ENGINE_ENVIRONMENT
   resource_group: engine-apply-$ENGINE_ENVIRONMENT
   script:
     - *engine-setup
     - *engine-requirements
+    - *engine-note-functions
+    - |
+      max_commits=50
+      max_output_bytes=30000
+      visible_lines=30
+
+      # Hides the values of environment variables, because GitLab masks them in logs but not in notes.
+      mask() {
+        awk '
+          BEGIN {
+            for (name in ENVIRON) {
+              is_public = name ~ /^(CI_.*|GITLAB_.*|ENGINE_(ENVIRONMENT|DIRECTORY|INVENTORY|PLAYBOOK)|HOME|LANG|LOGNAME|PWD|SHELL|USER)$/
+              if (is_public && name !~ /TOKEN|PASS|SECRET|KEY/) continue
+              count = split(ENVIRON[name], lines, /[\r\n]/)
+              for (i = 1; i <= count; i++) if (length(lines[i]) >= 6) secrets[lines[i]]
+            }
+          }
+          {
+            masked = $0
+            for (secret in secrets) for (start = 0; (found = index(substr($0, start + 1), secret)) > 0;) {
+              start += found
+              cover = secret
+              gsub(/./, "\001", cover)
+              masked = substr(masked, 1, start - 1) cover substr(masked, start + length(secret))
+            }
+            gsub(/\001+/, "***", masked)
+            print masked
+          }'
+      }
+
+      # Prints text as indented code, which no line can end. All but the last lines are folded.
+      quote() {
+        tail -c $max_output_bytes | awk -v visible=$visible_lines '
+          { lines[NR] = $0 }
+          END {
+            if (NR > visible) print "<details><summary>Earlier output</summary>\n"
+            for (i = 1; i <= NR; i++) print "    " lines[i] (i == NR - visible ? "\n\n</details>\n" : "")
+          }'
+      }
+
+      post_result() {
+        case $code in
+          0) title='Applied' ;;
+          3) title='Not fully applied: a task failed' ;;
+          4) title='Not fully applied: a host was unreachable or locked' ;;
+          5) title='Not fully applied: the plan is stale' ;;
+          6) title='Not fully applied: a rule refused a change' ;;
+          *) title="The apply failed with exit code $code" ;;
+        esac
+        { printf '%s\n\n' "### $title" && tr -d '\000\r' <"$work/output" | (export LC_ALL=C && mask) | quote; } >"$work/report"
+        # One apply can deploy several merges: all those since the plan's base.
+        commits=$(git rev-list --first-parent --max-count=$max_commits "$(jq -r '.base.commit // "HEAD"' "$work/plan.json")..HEAD") || return
+        for commit in ${commits:-$CI_COMMIT_SHA}; do
+          list "$project/repository/commits/$commit/merge_requests?per_page=100" || return
+        done >"$work/merge-requests"
+        stage='apply of' sha=$CI_COMMIT_SHA job=$CI_JOB_ID job_url=$CI_JOB_URL link=Job
+        find_user || return
+        for iid in $(jq 'select(.state == "merged").iid' "$work/merge-requests" | sort -u); do
+          notes=$project/merge_requests/$iid/notes
+          # A merge request that changes no Ansible content has no note, and gets none.
+          { find_note && { [ -z "$note" ] || write_note; }; } || echo "warning: cannot post the result on !$iid"
+        done
+      }
     - |
       # engine refuses a plan that another user owns or can write, which is how runners may extract artifacts.
       (umask 077 && cat "$report/plan.json" >"$work/plan.json")
-      code=0
-      engine apply --yes "$work/plan.json" "$@" || code=$?
+      echo 0 >"$work/code"
+      { engine apply --yes "$work/plan.json" "$@" 2>&1 || echo $? >"$work/code"; } | tee "$work/output"
+      code=$(cat "$work/code")
+      token=${ENGINE_NOTES_TOKEN:-${ENGINE_REVIEW_TOKEN:-}}
+      [ -z "$token" ] || post_result || echo "warning: cannot post the result"
       # An unreachable host (exit code 4) fails the job, but the other hosts are still recorded.
-      [ $code = 0 ] || [ $code = 4 ] || exit $code
+      [ "$code" = 0 ] || [ "$code" = 4 ] || exit "$code"
       engine_with plan "$sources" --record "$work/snapshot.json" "$@" || [ $? = 4 ]
       curl -fsS --retry 4 -H "JOB-TOKEN: $CI_JOB_TOKEN" --upload-file "$work/snapshot.json" "$snapshot_url"
-      [ $code = 0 ] || exit $code
+      [ "$code" = 0 ] || exit "$code"
