@@ -1,13 +1,15 @@
 """Loopback mocks of the parts of GitHub's and GitLab's REST APIs that the CI integrations use.
 
-They follow GitHub's pages on issue comments, pull requests, workflow runs, artifacts, pagination and rate limits, and GitLab's pages on
-notes, merge requests, jobs, job artifacts, generic packages, pagination, rate limits and quick actions.
+They follow GitHub's pages on issue comments, pull requests, reviews, timelines, collaborators, commits, workflow runs, artifacts,
+pagination and rate limits, and GitLab's pages on notes, merge requests, commits, jobs, job artifacts, generic packages, pagination,
+rate limits and quick actions.
 """
 
 from __future__ import annotations
 
 import hashlib
 import io
+import itertools
 import json
 import math
 import os
@@ -26,7 +28,9 @@ MAX_PER_PAGE = 100
 RELEASE = "/tools/engine/releases/download/v1.2.3"
 GITHUB_BOT = {"login": "github-actions[bot]", "type": "Bot"}
 GITHUB_USER = {"login": "ann", "type": "User"}
-GITHUB_TOKENS = {"workflow-token": GITHUB_BOT, "read-only-token": GITHUB_BOT, "personal-token": GITHUB_USER}
+GITHUB_TOKENS = {"workflow-token": GITHUB_BOT, "read-only-token": GITHUB_BOT, "contents-token": GITHUB_BOT, "personal-token": GITHUB_USER}
+# Each user's role, and the legacy permission that it maps to.
+GITHUB_ROLES = {"ann": ("admin", "admin"), "max": ("maintain", "write"), "will": ("write", "write"), "eve": ("read", "read")}
 
 
 @dataclass
@@ -168,10 +172,26 @@ class GitHub(Forge):
         self.comments: list[dict[str, Any]] = []
         self.artifacts: list[dict[str, Any]] = []
         self.runs: dict[int, dict[str, Any]] = {}
+        self.reviews: dict[int, list[dict[str, Any]]] = {}
+        self.timelines: dict[int, list[dict[str, Any]]] = {}
         self._archives: dict[int, bytes] = {}
+        self._times = (time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second)) for second in itertools.count())
 
     def push(self, number: int, sha: str, label: str = "ops:feature") -> None:
-        self.pulls[number] = {"number": number, "head": {"sha": sha, "label": label}}
+        pull = self.pulls.setdefault(number, {"number": number, "state": "open", "merged_at": None, "base": {"ref": "main"}})
+        pull["head"] = {"sha": sha, "label": label}
+
+    def review(self, number: int, login: str, state: str = "APPROVED") -> dict[str, Any]:
+        review = {"user": {"login": login, "type": "User"}, "state": state, "commit_id": self.pulls[number]["head"]["sha"]}
+        self.reviews.setdefault(number, []).append({**review, "submitted_at": next(self._times)})
+        return self.reviews[number][-1]
+
+    def retarget(self, number: int, branch: str) -> None:
+        self.pulls[number]["base"] = {"ref": branch}
+        self.timelines.setdefault(number, []).append({"event": "base_ref_changed", "created_at": next(self._times)})
+
+    def merge(self, number: int, commit: str) -> None:
+        self.pulls[number].update(state="closed", merged_at=next(self._times), merge_commit_sha=commit)
 
     def add_comment(self, number: int, user: dict[str, str], body: str) -> dict[str, Any]:
         self.comments.append({"id": 3_000_000_000 + len(self.comments), "issue_url": f"issues/{number}", "user": user, "body": body})
@@ -203,9 +223,23 @@ class GitHub(Forge):
         line = f"{request.method} {request.path.replace('/repos/ops/shop/', '', 1)}"
         if line == "GET /user":
             return forbidden if user == GITHUB_BOT else Response(200, user)
+        if token == "contents-token" and re.search("pulls|issues", line):
+            return forbidden
         if line == "GET pulls":
-            head = request.query.get("head")
-            return self.page(request, [pull for pull in self.pulls.values() if head in (None, pull["head"]["label"])])
+            head, base, state = request.query.get("head"), request.query.get("base"), request.query.get("state", "open")
+            pulls = [pull for pull in self.pulls.values() if head in (None, pull["head"]["label"]) and base in (None, pull["base"]["ref"])]
+            return self.page(request, [pull for pull in pulls if state in ("all", pull["state"])])
+        if match := re.fullmatch(r"GET commits/(\w+)/pulls", line):
+            return self.page(request, [pull for pull in self.pulls.values() if match[1] in (pull["head"]["sha"], pull.get("merge_commit_sha"))])
+        if match := re.fullmatch(r"GET pulls/(\d+)/reviews", line):
+            return self.page(request, self.reviews.get(int(match[1]), []))
+        if match := re.fullmatch(r"GET issues/(\d+)/timeline", line):
+            return self.page(request, self.timelines.get(int(match[1]), []))
+        if (match := re.fullmatch(r"GET collaborators/([\w-]+)/permission", line)) and match[1] in GITHUB_ROLES:
+            return Response(200, dict(zip(("role_name", "permission"), GITHUB_ROLES[match[1]])))
+        for comment in self.comments:
+            if line == f"GET issues/comments/{comment['id']}":
+                return Response(200, comment)
         if (match := re.fullmatch(r"GET pulls/(\d+)", line)) and int(match[1]) in self.pulls:
             return Response(200, self.pulls[int(match[1])])
         if match := re.fullmatch(r"GET (issues/\d+)/comments", line):
@@ -254,7 +288,11 @@ class GitLab(Forge):
         self._artifacts: dict[int, dict[str, bytes]] = {}
 
     def push(self, iid: int, sha: str) -> None:
-        self.merge_requests.setdefault(iid, {"iid": iid, "head_pipeline": None, "discussion_locked": False})["sha"] = sha
+        new = {"iid": iid, "state": "opened", "target_branch": "main", "head_pipeline": None, "discussion_locked": False}
+        self.merge_requests.setdefault(iid, new)["sha"] = sha
+
+    def merge(self, iid: int, commit: str) -> None:
+        self.merge_requests[iid].update(state="merged", merge_commit_sha=commit)
 
     def add_pipeline(self, iid: int, project: int, jobs: dict[str, str], artifacts: dict[str, bytes]) -> None:
         """Add a pipeline whose jobs have these names and statuses."""
@@ -283,9 +321,12 @@ class GitLab(Forge):
             return Response(200, {"id": self.BOT_ID, "username": "project_5_bot"})
         if line.startswith(f"GET projects/{self.PRIVATE_FORK}/"):
             return not_found
+        # Only the response for a single merge request has its pipeline.
+        listed = [{key: item[key] for key in item if key != "head_pipeline"} for _, item in sorted(self.merge_requests.items(), reverse=True)]
         if line == "GET projects/5/merge_requests":
-            # Only the response for a single merge request has its pipeline.
-            return self.page(request, [{"iid": iid, "sha": item["sha"]} for iid, item in sorted(self.merge_requests.items(), reverse=True)])
+            return self.page(request, [item for item in listed if request.query.get("state", "all") in ("all", item["state"])])
+        if match := re.fullmatch(r"GET projects/5/repository/commits/(\w+)/merge_requests", line):
+            return self.page(request, [item for item in listed if match[1] in (item["sha"], item.get("merge_commit_sha"))])
         if match := re.fullmatch(r"GET projects/5/merge_requests/(\d+)", line):
             return Response(200, self.merge_requests[int(match[1])])
         if match := re.fullmatch(r"GET projects/(\d+)/pipelines/(\d+)/jobs", line):

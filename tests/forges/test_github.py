@@ -30,9 +30,12 @@ def evaluate(expression: str, context: dict[str, str]) -> Any:
     return eval(expression, {"context": context, "hashFiles": hash_files})
 
 
+def to_text(value: Any) -> str:
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
 def interpolate(text: Any, context: dict[str, str]) -> str:
-    text = str(text).lower() if isinstance(text, bool) else str(text)
-    return re.sub(r"\$\{\{.*?\}\}", lambda expression: str(evaluate(expression[0], context)), text)
+    return re.sub(r"\$\{\{.*?\}\}", lambda expression: to_text(evaluate(expression[0], context)), to_text(text))
 
 
 @dataclass
@@ -91,13 +94,15 @@ class ActionTest(WorkspaceTest):
 
     def workflow(self, name: str, code: int = 0, **inputs: str) -> Job:
         """Run the only job of an example workflow that the event starts, on a fresh runner."""
-        context = {**self.context(), **{f"inputs.{key}": value for key, value in inputs.items()}}
-        jobs = load_yaml(REPOSITORY / ".github/examples" / name)["jobs"].values()
-        (steps,) = (job["steps"] for job in jobs if evaluate(job.get("if", "True"), context))
+        context = {**self.context(), **{f"inputs.{key}": value for key, value in inputs.items()}, "secrets.SSH_KEY": "private key"}
+        workflow = load_yaml(REPOSITORY / ".github/examples" / name)
+        (declared,) = (job for job in workflow["jobs"].values() if evaluate(job.get("if", "True"), context))
+        if declared.get("permissions", workflow["permissions"]).get("pull-requests") != "write":
+            self.event["token"] = "contents-token"
         shutil.rmtree(self.root / "temp")
         (self.root / "temp").mkdir()
         job = Job()
-        job.code = self.run_steps(steps, context, job)
+        job.code = self.run_steps(declared["steps"], context, job)
         self.assertEqual(job.code, code, job.log)
         return job
 
@@ -166,6 +171,11 @@ class ActionTest(WorkspaceTest):
     def run_standard_action(self, name: str, inputs: dict[str, str]) -> dict[str, str]:
         """Imitate one of GitHub's own actions, and return its outputs."""
         if name == "actions/checkout":
+            self.assertEqual(inputs["submodules"], "recursive")
+            if "ref" in inputs:
+                # For a workflow_run event, the action refuses a fork's commit without this input.
+                self.assertEqual(inputs["allow-unsafe-pr-checkout"], "true")
+                self.git("checkout", "-q", "--detach", inputs["ref"])
             self.git("clean", "-qffdx")
             return {}
         path, ref, run_id = Path(inputs["path"]), self.event["ref"], int(self.event["run_id"])
@@ -196,7 +206,7 @@ class Plan(ActionTest):
         self.assertIn("shop.conf", Path(job.outputs["report"], "plan.html").read_text())
         self.assertEqual([artifact["name"] for artifact in self.github.artifacts], ["engine-report-production"])
         self.assertIn("/artifacts/500)", self.only_comment())
-        self.action(command="apply")
+        self.assertIn("::warning::Cannot post the result", self.action(command="apply", token="contents-token").log)
         self.assertEqual(self.target.read_text(), "colour = green\n")
         self.assertEqual(self.action(comment="false", artifact="false").outputs["changes"], "false")
         self.assertEqual((self.github.writes(), len(self.github.artifacts)), (["POST"], 1))
@@ -239,7 +249,8 @@ class Plan(ActionTest):
         self.assertIn("::error::Unknown command aply", self.action(code=1, command="aply").log)
         self.assertIn("::error::Invalid environment", self.action(code=1, environment="a --> b").log)
         self.assertEqual(self.github.api.requests, [])
-        self.assertIn("requires a workflow_run event", self.action(code=1, command="comment").log)
+        for command in ("comment", "approval"):
+            self.assertIn("requires a workflow_run event", self.action(code=1, command=command).log)
 
 
 class Comments(ActionTest):
@@ -271,7 +282,7 @@ class Comments(ActionTest):
         tasks = "".join(f"  - copy: {{dest: {self.root}/{number}, content: \"{{{{ 'é line\\n' * 900 }}}}\"}}\n" for number in range(12))
         self.open_pull_request(self.commit_playbook(f"- hosts: web\n  tasks:\n{tasks}"))
         self.action()
-        self.assertIn("12 to create", self.only_comment())
+        self.assertIn(f"{self.root}/11", self.only_comment())
 
     def test_slow_run_does_not_replace_a_newer_report(self) -> None:
         self.github.push(7, "f" * 40)
@@ -399,6 +410,12 @@ class ReviewWorkflow(ActionTest):
         self.event["event_name"] = "pull_request_target"
         self.assertIn("use pull_request", self.workflow("engine-diff.yml", code=1).log)
 
+    def test_requirements_in_a_subdirectory(self) -> None:
+        self.base = self.commit_nested_project(self.github.storage.url, self.github.files)
+        self.merge(self.commit_files({"ansible/group_vars/web.yml": "colour: red\n"}), owner="ops")
+        self.assertNotIn("::warning::", self.workflow("engine-diff.yml").log)
+        self.assertIn("colour = red", self.only_comment())
+
     def test_snapshot_comes_from_the_default_branch(self) -> None:
         snapshot = self.root / "snapshot.json"
         self.assertEqual(self.shell(["engine", "plan", "-i", "hosts.yaml", "--record", str(snapshot)], {})[0], 0)
@@ -446,6 +463,98 @@ class DeployWorkflow(ActionTest):
         self.approve(self.plan(), code=4)
         self.assertEqual(self.target.read_text(), "colour = green\n")
         self.assertEqual(self.github.artifacts[-1]["name"], "snapshot-production")
+
+
+class WholeFlow(ActionTest):
+    def submit_review(self, sha: str) -> None:
+        """Complete the run of engine-approval.yml. Anyone can cause that, with any review."""
+        self.git("checkout", "-q", "--detach", self.base)
+        self.complete_workflow_run(sha)
+        self.github.add_run(RUN_ID + 1, "workflow_run", "main", self.base)
+        self.event.update({"event.workflow_run.conclusion": "success", "sha": self.base})
+
+    def diff_fork(self, sha: str) -> None:
+        self.merge(sha)
+        self.action(command="diff", environment="production", comment="false")
+        self.post_fork_report(sha)
+
+    def post_fork_report(self, sha: str) -> None:
+        self.complete_workflow_run(sha)
+        self.event["event.workflow_run.event"] = "pull_request"
+        self.workflow("engine-comment.yml")
+
+    def approved_commit(self) -> str:
+        self.submit_review(self.base)
+        return self.action(command="approval").outputs["commit"]
+
+    def test_approval_push_approval_merge_and_failed_apply(self) -> None:
+        self.assertEqual(self.shell(["engine", "apply", "-i", "hosts.yaml"], {})[0], 0)
+        first = self.commit("colour = blue")
+        self.merge(first)
+        self.action(command="diff", environment="production", comment="false")
+        self.github.review(7, "max")
+        self.submit_review(first)
+        self.workflow("engine-plan.yml")
+        # The diff's report arrives late.
+        self.post_fork_report(first)
+        self.assertRegex(self.only_comment(), f"(?s)^{MARKER}.*Live plan.*colour = blue.*{first}")
+
+        second = self.commit_failing_deployment()
+        self.diff_fork(second)
+        for sha in (first, second):
+            self.submit_review(sha)
+            self.assertIn("is not approved", self.workflow("engine-plan.yml").log)
+            self.assertEqual((self.git("rev-parse", "HEAD"), (self.root / "temp/key").exists()), (self.base, False))
+        self.assertNotIn("Live plan", self.only_comment())
+        self.github.review(7, "max")
+        self.workflow("engine-plan.yml")
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+
+        # A second pull request, which has no comment, is merged before the apply.
+        self.merge(second)
+        self.github.merge(7, self.git("rev-parse", "HEAD"))
+        self.github.push(8, self.commit_files({"README.md": "Shop"}))
+        self.github.merge(8, self.git("rev-parse", "HEAD"))
+        self.trigger_on_main("push")
+        (plan,) = re.findall(r"-f plan=(\d+)", self.workflow("engine-deploy.yml").summary)
+        self.trigger_on_main("workflow_dispatch")
+        self.assertIn("disk is full", self.workflow("engine-deploy.yml", code=3, plan=plan).summary)
+        self.check_failed_deployment(self.only_comment())
+
+    def test_who_can_approve(self) -> None:
+        for login in ("will", "deleted"):
+            self.github.review(7, login)
+        self.github.review(7, "ann")["state"] = "DISMISSED"
+        self.assertEqual(self.approved_commit(), "")
+        for login, state in (("max", "APPROVED"), ("max", "COMMENTED"), ("eve", "CHANGES_REQUESTED")):
+            self.github.review(7, login, state)
+        self.assertEqual(self.approved_commit(), self.base)
+        self.github.review(7, "ann", "CHANGES_REQUESTED")
+        self.assertEqual(self.approved_commit(), "")
+
+    def test_approval_for_another_target_does_not_count(self) -> None:
+        self.github.retarget(7, "experiment")
+        self.github.review(7, "ann")
+        self.assertEqual(self.approved_commit(), "")
+        self.github.retarget(7, "main")
+        self.assertEqual(self.approved_commit(), "")
+
+    def test_only_the_approved_commit_is_planned(self) -> None:
+        self.submit_review("f" * 40)
+        self.assertIn("a checkout of the approved commit", self.action(code=1, pull_request="7", comment="false").log)
+
+    def test_no_comment_unless_ansible_content_changed(self) -> None:
+        readme = self.commit_files({"README.md": "Shop"})
+        self.diff_fork(readme)
+        self.assertEqual(self.github.writes(), [])
+        self.merge(self.commit_playbook((self.checkout / "site.yaml").read_text() + "\n# No effects\n"), owner="ops")
+        self.action(command="diff")
+        self.assertNotIn("No Ansible content", self.only_comment())
+        self.open_pull_request(readme)
+        self.submit_review(readme)
+        self.git("checkout", "-q", readme)
+        self.action(pull_request="7")
+        self.assertIn("No Ansible content changed", self.only_comment())
 
 
 class Install(ActionTest):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import subprocess
 
@@ -31,6 +32,7 @@ class TemplateTest(WorkspaceTest):
         """Run a job's script, check its exit code and return its log."""
         job = self.template[name]
         predefined = {"CI_API_V4_URL": f"{self.gitlab.api.url}/api/v4", "CI_PROJECT_ID": "5", "CI_JOB_TOKEN": "job-token"}
+        predefined.update(CI_DEFAULT_BRANCH="main", CI_JOB_ID="9000", CI_JOB_URL=f"{self.gitlab.api.url}/-/jobs/9000")
         variables = {**predefined, **self.job_variables(name), **variables}
         actual, log = self.shell([*self.SHELL.split(), "-c", "\n".join(job["script"])], variables)
         self.assertEqual(actual, code, log)
@@ -113,11 +115,15 @@ class Notes(TemplateTest):
         self.assertIn("HTTP 401", self.post_notes(code=1, ENGINE_NOTES_TOKEN="job-token"))
 
 
-class NotesInSh(Notes):
+class NotesInSh(TemplateTest):
+    """WholeFlow runs the rest of the notes job in sh."""
+
     SHELL = "sh -e"
+    push = Notes.push
+    test_rate_limits = Notes.test_rate_limits
 
 
-class Flow(TemplateTest):
+class FlowTest(TemplateTest):
     def diff(self, sha: str, code: int = 0) -> str:
         """Run the diff job in a fork, then the notes job, and return the diff job's log."""
         variables = {"CI_PROJECT_ID": "6", "CI_MERGE_REQUEST_PROJECT_ID": "5", "CI_MERGE_REQUEST_DIFF_BASE_SHA": self.base}
@@ -128,6 +134,8 @@ class Flow(TemplateTest):
         self.post_notes()
         return log
 
+
+class Flow(FlowTest):
     def test_deploy_then_review_then_deploy(self) -> None:
         self.job(".engine-plan")
         self.assertFalse(self.target.exists())
@@ -138,9 +146,9 @@ class Flow(TemplateTest):
         self.diff(self.commit("colour = red on {{ ansible_facts.system }}"))
         self.assertIn("red on Linux", self.only_note())
         self.commit_files({"README": "The previous commit was not deployed"})
-        log = self.job(".engine-plan")
-        self.assertIn(f"Base: {self.base[:7]}", log)
-        self.assertIn("Drift that the apply will also correct: none", log)
+        self.job(".engine-plan")
+        plan = json.loads((self.checkout / "engine-report/plan.json").read_text())
+        self.assertEqual((plan["base"]["commit"], plan.get("drift", [])), (self.base, []))
         self.job(".engine-apply")
         self.assertEqual(self.target.read_text(), "colour = red on Linux\n")
 
@@ -170,6 +178,68 @@ class Flow(TemplateTest):
         self.assertEqual((self.target.read_text(), len(self.gitlab.packages)), ("colour = green\n", 1))
 
 
+class WholeFlow(FlowTest):
+    SHELL = "sh -e"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.git("remote", "add", "origin", str(self.checkout))
+
+    def approve(self, sha: str, code: int = 0) -> str:
+        """Run a pipeline for the default branch that approves a commit."""
+        self.git("update-ref", "refs/merge-requests/1/head", self.gitlab.merge_requests[1]["sha"])
+        self.git("checkout", "-q", "--detach", self.base)
+        return self.job(".engine-live-plan", code, CI_COMMIT_SHA=self.base, ENGINE_APPROVED_COMMIT=sha, ENGINE_NOTES_TOKEN="notes-token")
+
+    def test_approval_push_approval_merge_and_failed_apply(self) -> None:
+        self.assertEqual(self.shell(["engine", "apply", "-i", "hosts.yaml"], {})[0], 0)
+        first = self.commit("colour = blue")
+        self.gitlab.push(1, first)
+        self.approve(first)
+        # The diff's report arrives late.
+        self.diff(first)
+        self.assertRegex(self.only_note(), f"(?s)^{MARKER}.*Live plan.*colour = blue.*{first}")
+
+        second = self.commit_failing_deployment()
+        self.diff(second)
+        for sha in (first, second[:12]):
+            self.assertIn("is not the full ID of the latest commit", self.approve(sha, code=1))
+            self.assertEqual(self.git("rev-parse", "HEAD"), self.base)
+        self.assertNotIn("Live plan", self.only_note())
+        self.approve(second)
+        self.assertEqual(self.target.read_text(), "colour = green\n")
+
+        # A second merge request, which has no note, is merged before the apply.
+        self.gitlab.merge(1, second)
+        latest = self.commit_files({"README.md": "Shop"})
+        self.gitlab.push(2, latest)
+        self.gitlab.merge(2, latest)
+        self.job(".engine-plan")
+        self.job(".engine-apply", code=3, CI_COMMIT_SHA=latest, ENGINE_NOTES_TOKEN="notes-token")
+        self.check_failed_deployment(self.only_note())
+        self.assertEqual(self.gitlab.quick_actions, [])
+
+    def test_no_note_unless_ansible_content_changed(self) -> None:
+        readme = self.commit_files({"README.md": "Shop"})
+        self.diff(readme)
+        self.assertEqual(self.gitlab.writes(), [])
+        self.diff(self.commit_playbook((self.checkout / "site.yaml").read_text() + "\n# No effects\n"))
+        self.assertNotIn("No Ansible content", self.only_note())
+        self.gitlab.push(1, readme)
+        self.approve(readme)
+        self.assertIn("No Ansible content changed", self.only_note())
+
+    def test_requirements_in_a_subdirectory(self) -> None:
+        self.base = self.commit_nested_project(self.gitlab.storage.url, self.gitlab.files)
+        sha = self.commit_files({"ansible/group_vars/web.yml": "colour: red\n"})
+        self.shell(["chmod", "-R", "a+w", "ansible"], {})
+        log = self.job(".engine-diff", CI_COMMIT_SHA=sha, CI_MERGE_REQUEST_DIFF_BASE_SHA=self.base, ENGINE_REQUIREMENTS="auto")
+        self.assertNotIn("not installed", log)
+        self.assertIn("colour = red", (self.checkout / "engine-report/plan.md").read_text())
+        self.git("clean", "-qffdx")
+        self.job(".engine-plan", ENGINE_REQUIREMENTS="auto", ENGINE_DIRECTORY="ansible", ENGINE_PLAYBOOK="web shop.yml")
+
+
 class Review(TemplateTest):
     def review(self, sha: str, code: int = 0, token: str = "notes-token") -> str:
         self.git("clean", "-qffdx", *(f"--exclude={path}" for path in self.template[".engine-review"]["cache"]["paths"]))
@@ -178,8 +248,6 @@ class Review(TemplateTest):
             "CI_COMMIT_SHA": sha,
             "CI_MERGE_REQUEST_DIFF_BASE_SHA": self.base,
             "CI_MERGE_REQUEST_IID": "1",
-            "CI_JOB_ID": "9000",
-            "CI_JOB_URL": f"{self.gitlab.api.url}/-/jobs/9000",
             "ENGINE_REPOSITORY": str(REPOSITORY),
             "ENGINE_COMMIT": SHA,
             "ENGINE_REVIEW_TOKEN": token,
@@ -241,7 +309,7 @@ class Install(TemplateTest):
 class Lint(TemplateTest):
     def test_scripts_are_posix_shell(self) -> None:
         self.assertTrue(shutil.which("shellcheck"), "install shellcheck")
-        for name in (".engine-diff", ".engine-review", ".engine-notes", ".engine-plan", ".engine-apply"):
+        for name in (".engine-diff", ".engine-review", ".engine-notes", ".engine-live-plan", ".engine-plan", ".engine-apply"):
             script = "\n".join(self.template[name]["script"])
             # The plan job does not use the shared variable `snapshot_url`.
             process = subprocess.run(["shellcheck", "-s", "sh", "-e", "SC2034", "-"], input=script, capture_output=True, text=True, check=False)

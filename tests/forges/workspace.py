@@ -101,6 +101,38 @@ class WorkspaceTest(unittest.TestCase):
         }
         return self.commit_files({f"{directory}/{name}": text for name, text in files.items()})
 
+    def commit_failing_deployment(self) -> str:
+        """Commit a playbook that writes `colour = red`, and then fails on one of two hosts with output that is unsafe to post."""
+        self.environment["SHOP_PASSWORD"] = "hunter2"
+        script = self.root / "migrate"
+        script.write_text('printf "disk is full: $SHOP_PASSWORD\\n\\140\\140\\140\\r@all <img>\\n/merge\\n" >&2; exit 1')
+        (self.checkout / "hosts.yaml").write_text("web: {vars: {ansible_connection: local}, hosts: {web-1: {}, web-2: {}}}\n")
+        write = {"copy": {"dest": str(self.target), "content": "colour = red\n"}, "when": "inventory_hostname == 'web-1'"}
+        migrate = {"command": f"sh {script}", "when": "inventory_hostname == 'web-2'"}
+        return self.commit_playbook(json.dumps([{"hosts": "web", "gather_facts": False, "tasks": [write, migrate]}]))
+
+    def check_failed_deployment(self, comment: str) -> None:
+        """Check the comment on the apply of `commit_failing_deployment`."""
+        self.assertEqual(self.target.read_text(), "colour = red\n")
+        self.assertRegex(comment, r"(?s)### Not fully applied: a task failed.*web-2.*disk is full: \*\*\*\n.*Live plan.*colour = red")
+        lines = [line for line in comment.splitlines() if any(text in line for text in ("@all", "/merge", "disk is full"))]
+        self.assertEqual({line[:4] for line in lines}, {"    "})
+        self.assertEqual(comment.count("<!-- engine plan -->"), 1)
+
+    def commit_nested_project(self, storage_url: str, storage: dict[str, bytes]) -> str:
+        """Commit a project in ansible/ with a galaxy-requirements.yml, and files with similar names that must not be installed."""
+        self.commit_ansible_project("ansible", storage_url, storage)
+        self.git("rm", "-q", "ansible/requirements.yml")
+        unused = f"- src: {storage_url}/unused.tar.gz\n"
+        files = {
+            "ansible/galaxy-requirements.yml": f"roles:\n  - name: shop\n    src: {storage_url}/shop.tar.gz\n",
+            "ansible/molecule/default/requirements.yml": unused,
+            "ansible/roles/base/tasks/requirements.yml": "- name: Check\n  ping:\n",
+            "ansible/check-requirements.yml": "- name: Check\n  hosts: web\n",
+            "chart/requirements.yaml": "dependencies:\n  - name: redis\n",
+        }
+        return self.commit_files(files)
+
     def commit_unreachable_host(self) -> str:
         self.add_program("ssh", "echo 'ssh: connect to host 127.0.0.1 port 22: Connection refused' >&2; exit 255")
         return self.commit_files({"hosts.yaml": "web: {hosts: {web-1: {ansible_connection: local}, web-2: {ansible_host: 127.0.0.1}}}\n"})
