@@ -23,7 +23,7 @@ fn saved_plan() -> Project {
 }
 
 #[test]
-fn a_comment_leads_with_counts_per_group_and_the_size_of_removals() {
+fn a_comment_shows_each_change_and_removals_first() {
     let project = saved_plan();
     let comment = project.run(0, "show plan.json --format markdown");
     let root = project.path("hosts").parent().unwrap().display().to_string();
@@ -31,22 +31,20 @@ fn a_comment_leads_with_counts_per_group_and_the_size_of_removals() {
     assert_eq!(
         head.replace(&root, ""),
         "<!-- engine plan -->
-### Plan: 3 hosts, 3 to create, 2 to remove.
-
-Inventory `hosts` · Playbook `site.yaml`
-
-| Group | Hosts | Remove | Create |
-|---|--:|--:|--:|
-| web | 2/2 | 2 | 2 |
-| db | 1/1 |  | 1 |
+### Plan: 3 to create, 2 to remove on 3 hosts.
 
 #### Destructive changes
 
 - **remove** directory `/{{ inventory_hostname }}` **with 1 to 3 files**\\
   on web1, web2 — Drop the uploads (`site.yaml:7`)
 
+#### Other changes
+
+- **create** file `/settings` on web1, web2, db1
+
 "
     );
+    assert!(details.contains("| web | 2/2 | 2 | 2 |\n| db | 1/1 |  | 1 |"), "{details}");
     assert_eq!(details.matches("**remove**").count(), 1, "{details}");
 }
 

@@ -147,7 +147,7 @@ fn a_converged_host_has_an_empty_plan() {
     project.run(0, "apply --yes");
     let plan = project.run(if has_sandbox() { 0 } else { 2 }, "plan --observe --detailed-exitcode");
     assert!(!plan.contains("--observe"), "{plan}");
-    assert_eq!(project.run(2, "plan --detailed-exitcode").matches("--observe").count(), 1);
+    assert_eq!(project.run(2, "plan -v --detailed-exitcode").matches("--observe").count(), 1);
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn everyday_output() {
     show(3, "apply --yes -e workers=4 -e crash=yes");
     project.run(0, "apply --yes -e workers=4");
     project.run(0, "apply --yes -e workers=8");
-    show(0, "undo --yes");
+    show(2, "undo --yes");
     insta::assert_snapshot!(transcript);
 }
 
@@ -105,7 +105,7 @@ fn a_warning_is_printed_once_for_all_hosts() {
     let project = shop();
     project
         .write("site.yaml", "- {hosts: web, gather_facts: false, tasks: [command: echo a | cat]}");
-    let output = project.run(0, "apply --yes --fail-on delete");
+    let output = project.run(0, "apply --yes --fail-on remove");
     assert_eq!(output.matches("warning").count(), 1, "{output}");
     assert!(output.contains("web-1, web-2: `command` passes `|`"), "{output}");
 }

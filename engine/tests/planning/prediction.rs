@@ -223,8 +223,11 @@ fn a_file_after_a_command_has_a_certain_end_state() {
     - copy: {dest: motd, content: text}
     - file: {path: never, state: absent}",
     );
-    let plan = project.run(0, "plan");
-    assert!(plan.contains("Plan: 1 host, 2 to create, 1 to run.\n\n"), "{plan}");
+    let plan = project.run(0, "plan -v");
+    assert!(
+        plan.contains("Plan: 1 host, 2 to create, 1 to run.\n") && !plan.contains("certain"),
+        "{plan}"
+    );
 }
 
 #[test]

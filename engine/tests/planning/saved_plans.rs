@@ -92,7 +92,7 @@ fn reviewed_plan_is_applied_once() {
     let site = Site::new();
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     assert!(planned.ends_with("\nSaved: `engine apply plan.json` does no more than this."));
-    let (planned, _) = planned.split_once("\nhint: this plan did not run").unwrap();
+    let (planned, _) = planned.split_once("\nSaved: ").unwrap();
     assert_eq!(
         site.engine(&["show", "plan.json"]),
         planned,

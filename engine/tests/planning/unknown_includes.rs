@@ -54,7 +54,7 @@ fn unlisted_tasks_destroy_nothing_and_run_no_program() {
         project.write("library/remover.py", "#!/bin/sh\nrm precious; echo '{}'\n");
         project.write("library/marker.py", super::refusals::MARKER_MODULE);
         project.write("precious", "");
-        let plan = project.run(0, &format!("plan --out plan.json{options}"));
+        let plan = project.run(0, &format!("plan -v --out plan.json{options}"));
         assert_eq!(plan.contains("tasks that are not listed"), options.is_empty(), "{plan}");
         let output = project.run(code, "apply plan.json");
         assert!(output.contains(if code == 0 { ALLOWED } else { REFUSED }), "{task}\n{output}");

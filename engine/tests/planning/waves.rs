@@ -35,11 +35,13 @@ fn rollout_is_shown_and_stops_after_too_many_failures() {
             launcher::isolated(directory.path(), directory.path(), directory.path().join("state"));
         launcher::run(command.args(args), code)
     };
-    let output = engine(0, &["plan", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
+    let output =
+        engine(0, &["plan", "-v", "-i", "hosts", "--limit", "!web3", "--out", "plan.json"]);
     let rule = "more than 40 % of the hosts fail or cannot be reached. Checked by: Listens.";
-    for part in
-        ["Deploy runs in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n", rule]
-    {
+    for part in [
+        "Play `Deploy` runs in 3 waves\n  1  web1 (canary)\n  2  web2, web[4:6]\n  3  web[7:9]\n",
+        rule,
+    ] {
         assert!(output.contains(part), "{part}: {output}");
     }
     assert!(

@@ -286,7 +286,12 @@ fn plans_show_what_apply_does() {
     let (output, code) = run(dir.path(), &["apply", "-y", "--diff"], false);
     assert_eq!(code, Some(0), "{output}");
     let applied = read_stdout(dir.path());
-    assert_eq!(planned.trim_end(), applied.trim_end());
+    // A plan omits the name of a task that does not fit the line.
+    let comment = regex::Regex::new(r"(\n +|  )# .*").unwrap();
+    assert_eq!(
+        comment.replace_all(planned.trim_end(), ""),
+        comment.replace_all(applied.trim_end(), "")
+    );
     assert!(
         planned.contains("handler-a") && planned.contains("rescued-b") && planned.contains("q-b"),
         "{planned}"

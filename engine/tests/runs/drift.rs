@@ -214,7 +214,7 @@ fn history_and_plans_show_the_commit() {
     let first = commit();
     project.run(0, APPLY);
     let second = commit();
-    let plan = project.run(0, "plan -i hosts site.yaml --project shop --out plan.json");
+    let plan = project.run(0, "plan -v -i hosts site.yaml --project shop --out plan.json");
     assert!(
         plan.contains(&format!("Commit: {second}. Last applied: {first}.")),
         "files that the run does not read do not count:\n{plan}"

@@ -90,11 +90,12 @@ fn a_ledger_that_cannot_be_read_is_not_an_empty_one() {
                 .iter()
                 .any(|name| name.starts_with("ledger.json.damaged-"))
         );
-        directory.engine(0, &["drift"]);
+        assert!(directory.engine(2, &["drift"]).contains("the ledger was damaged"));
         for name in state_entries(&directory, "").iter().filter(|name| name.contains("damaged")) {
             let path = directory.path("state/engine").join(name);
             std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir(&path)).unwrap();
         }
+        directory.engine(0, &["drift"]);
     }
 }
 

@@ -193,10 +193,10 @@ impl Host {
         self.declared.take()
     }
 
-    /// In a plan, adds a program's versions to the change that has just replaced its content.
+    /// Adds a program's versions to the change that has just replaced its content.
     #[doc(hidden)]
     pub fn show_versions(&mut self, before: Option<String>, after: &str) {
-        let is_for_review = !self.live && !self.is_drift_check();
+        let is_for_review = !self.is_drift_check();
         let has_content = |change: &Change| change.fields.iter().any(|it| it.name == "content");
         let change = self.changes.pending.iter_mut().rfind(|change| has_content(change));
         if let Some(change) = change.filter(|_| is_for_review) {

@@ -137,9 +137,13 @@ impl Findings {
 
     /// Returns true if an unreadable source of variables may have changed since `base`.
     fn may_hide_more_than(&self, base: &Findings) -> bool {
-        self.causes.iter().any(|(digest, cause)| match cause.kind {
-            // The digest covers the ciphertext.
-            CauseKind::Vault | CauseKind::GitCrypt => !base.causes.contains_key(digest),
+        // One of a file's digests covers its ciphertext. The others are those of values from it.
+        let is_unchanged = |cause: &Cause| {
+            let mut digests = base.causes.iter().filter(|(_, other)| *other == cause).peekable();
+            digests.peek().is_some() && digests.all(|(digest, _)| self.causes.contains_key(digest))
+        };
+        self.causes.values().collect::<BTreeSet<_>>().into_iter().any(|cause| match cause.kind {
+            CauseKind::Vault | CauseKind::GitCrypt => !is_unchanged(cause),
             kind => matches!(
                 kind,
                 CauseKind::PrivateFile

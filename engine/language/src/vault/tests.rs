@@ -103,8 +103,8 @@ fn decryption_errors_state_the_cause() {
     assert_eq!(
         error.notes,
         [
-            "it is encrypted for the vault id `prod`, but no password was given for that id",
-            "tried `dev`"
+            "tried `dev`",
+            "it is encrypted for the vault id `prod`, but no password was given for that id"
         ]
     );
     let error = Vault::default().decrypt(DEFAULT_CIPHERTEXT, &dummy_location()).unwrap_err();

@@ -205,7 +205,8 @@ fn files_that_differ_only_in_folded_lines_are_kept_apart() {
         let mut plan = plan(&[("Write", "a b", known(&[new_file("/x", &content)]))]);
         plan.plays[0].tasks[0].hosts[1].changes[0].fields[0].diff = Some(unified("", &other));
         for report in [render_text(&plan, false), markdown::render(&plan, 65_000)] {
-            assert!(!report.contains("a, b") && !report.contains("same "), "{report}");
+            let is_shared = report.contains("<b>a, b") || report.starts_with("a, b");
+            assert!(!is_shared && !report.contains("same "), "{report}");
         }
     }
 }

@@ -5,6 +5,7 @@ pub(crate) mod duration;
 pub(crate) mod handlers;
 pub(crate) mod keywords;
 mod ledger;
+pub(crate) mod missing_handlers;
 pub(crate) mod name;
 pub(crate) mod pipelining;
 pub(crate) mod probes;

@@ -201,14 +201,15 @@ async fn run_selected(
             run.records.partial_plays.record(&name, &hosts, steps);
         }
         // No limit would make a diff evaluate this play, but its roles may still have mistakes.
-        if language::confinement::is_active()
-            && read(&run.fleet.inventory).select(&pattern)?.is_empty()
-        {
+        let is_diff = language::confinement::is_active();
+        let is_limited_diff = is_diff && !read(&run.fleet.inventory).select(&pattern)?.is_empty();
+        if is_diff && !is_limited_diff {
             language::unstable::offline::without_use(|| {
                 prepare_without_running(run, occurrence, dir)
             })?;
         }
-        if !may_have_no_hosts {
+        // A diff limits itself to the hosts that a change can reach.
+        if !may_have_no_hosts && !is_limited_diff {
             run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
         }
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });

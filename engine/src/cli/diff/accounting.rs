@@ -1,6 +1,7 @@
 //! Decides for each changed file whether it has effects, has none, or was not evaluated.
 
 use super::attribution::ScopeEffects;
+use super::role_placeholders;
 use super::scope::ComparedScope;
 use super::survey::{FileNote, Survey};
 use super::workspace::{BASE, HEAD, Workspace};
@@ -104,6 +105,18 @@ pub(super) fn account(
                 ));
             }
         }
+        // Another playbook's use of the file says nothing about a play that could not start.
+        cause = cause.or_else(|| {
+            let playbooks = note.playbooks.iter().map(|path| workspace.checkout.join(path));
+            let mut uses = playbooks.flat_map(|path| {
+                let heads = compared.iter().map(|scope| &scope.summaries[HEAD].findings);
+                heads.filter_map(move |findings| findings.files.get(&path))
+            });
+            uses.find_map(|usage| match usage {
+                FileUse::Partial(cause) if cause.kind == CauseKind::ExtraVariable => Some(cause),
+                _ => None,
+            })
+        });
         let mut failures = compared.iter().flat_map(|scope| &scope.failures);
         let mut reason = if note.has_same_data
             && effects.is_empty()
@@ -297,6 +310,9 @@ fn describe_unused(
             "no evaluated play uses these variables of `{owner}`; a play may need another `-i` or `-e`"
         ),
         _ if note.is_inventory => "no playbook was evaluated with this inventory".to_owned(),
+        (_, Some(playbook), _) if playbook.starts_with(role_placeholders::DIRECTORY) => {
+            "no task uses it with the role's defaults".to_owned()
+        }
         (_, Some(playbook), _) => format!(
             "no task that was evaluated uses it, but `{}` may with other hosts, variables or tags",
             playbook.display()

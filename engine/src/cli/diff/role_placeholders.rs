@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-const DIRECTORY: &str = ".placeholders";
+pub(super) const DIRECTORY: &str = ".placeholders";
 const INVENTORY: &str = "hosts";
 
 /// The name of a platform on Galaxy, and the facts of a current release.

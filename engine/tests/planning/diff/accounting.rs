@@ -37,7 +37,9 @@ fn each_changed_file_is_in_one_of_three_groups() {
 fn no_changes_requires_that_every_file_is_evaluated() {
     let project = shop_repository();
     stage(&project, &[("README.md", "Hello\n"), ("group_vars/web.yaml", "port: '{{ 80 }}'\n")]);
-    assert!(project.run(0, "diff --fail-on unknown --detailed-exitcode").contains(", no changes."));
+    assert!(
+        project.run(0, "diff --fail-on unknown --detailed-exitcode").contains("Diff: no changes.")
+    );
     stage(&project, &[("roles/spare/tasks/main.yaml", "- group: {name: spare}\n")]);
     let output = project.run(6, "diff --fail-on unknown");
     assert!(output.contains("1 file not evaluated.") && !output.contains("no changes"), "{output}");

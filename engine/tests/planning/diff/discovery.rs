@@ -145,11 +145,11 @@ fn other_hosts_are_evaluated_only_if_they_share_state() {
         ("roles/web/tasks/main.yaml", "- group: {name: web, gid: 0}\n"),
     ]);
     edit(&project, "roles/db/tasks/main.yaml", "1", "2");
-    assert!(project.run(0, "diff").contains("Diff: 1 host, 1 to change."));
+    assert!(project.run(0, "diff").contains("Diff: 1 to change on db-1."));
     edit(&project, "roles/web/tasks/main.yaml", "0", "\"{{ hostvars['db-1'].id }}\"");
     commit(&project);
     edit(&project, "roles/db/tasks/main.yaml", "2", "3");
-    assert!(project.run(0, "diff").contains("Diff: 3 hosts, 3 to change."));
+    assert!(project.run(0, "diff").contains("Diff: 3 to change on 3 hosts."));
 }
 
 #[test]
@@ -214,7 +214,7 @@ fn a_play_without_hosts_is_checked_without_evaluating_all_hosts() {
         (file, "- group: {name: shop, gid: 1}\n"),
     ]);
     edit(&project, file, "gid", "guid");
-    assert!(project.run(3, "diff").contains("Diff: 1 host, 1 new mistake"));
+    assert!(project.run(3, "diff").contains("Diff: 1 new mistake"));
 }
 
 #[test]

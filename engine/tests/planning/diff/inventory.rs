@@ -63,8 +63,8 @@ fn a_changed_ini_variable_that_a_missing_role_may_read_is_shown() {
         ("site.yaml", "- hosts: db\n  roles: [acme.bird]\n"),
     ]);
     edit(&project, "routers", "1 db_password=canary-1", "2 db_password=canary-2");
-    let output = project.run(0, "diff");
-    assert!(output.contains("address from 10.0.0.1 to 10.0.0.2 on r-1"), "{output}");
+    let output = project.run(0, "diff --format json");
+    assert!(output.contains(r#""after": "10.0.0.2""#), "{output}");
     assert!(!output.contains("canary"), "{output}");
 }
 
@@ -74,5 +74,5 @@ fn documentation_among_the_variable_files_is_not_parsed() {
     let text = "Hosts\n\nEach file has: one host: only\n";
     stage(&project, &[("host_vars/README.md", text), ("host_vars/web-1/notes.md", text)]);
     stage(&project, &[("host_vars/db-1.yaml", "spare: 1\n")]);
-    assert!(project.run(0, "diff --fail-on unknown").contains(", no changes."));
+    assert!(project.run(0, "diff --fail-on unknown").contains("Diff: no changes."));
 }

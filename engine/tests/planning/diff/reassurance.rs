@@ -91,6 +91,36 @@ sites: {shop: {text: old, names: [a]}, status: {text: '{{ ansible_hostname }}', 
         );
         let project = repository(&[("site.yaml", &playbook(&tasks)), ("group_vars/db", variables)]);
         edit(&project, "group_vars/db", "old", "new");
-        assert_eq!(changes(&project), ["db-1 ~ file /etc/site0; content: old -> new"], "{items}");
+        assert_eq!(
+            changes(&project),
+            ["db-1 update file /etc/site0; content: old -> new"],
+            "{items}"
+        );
     }
+}
+
+#[test]
+fn a_play_that_needs_a_variable_leaves_its_files_unevaluated() {
+    let project = repository(&[
+        ("ansible.cfg", "[defaults]\ninventory = hosts.yaml\n"),
+        ("dev.yaml", "- {hosts: db, roles: [app]}"),
+        ("server.yaml", "- {hosts: '{{ env }}', roles: [app]}"),
+        ("roles/app/tasks/main.yaml", "- template: {src: a.j2, dest: /etc/a}"),
+        ("roles/app/templates/a.j2", "{% if 'web' in group_names %}tls on{% endif %}"),
+    ]);
+    edit(&project, "roles/app/templates/a.j2", "tls on", "tls off");
+    assert!(project.run(6, "diff --fail-on unknown").contains("a variable that server.yaml needs"));
+    assert!(project.run(0, "diff -e env=web").contains("tls off"));
+}
+
+#[test]
+fn a_removed_host_empties_no_play() {
+    let project = repository(&[
+        ("ansible.cfg", "[defaults]\ninventory = hosts\n"),
+        ("hosts", "[web]\na\nb\n"),
+        ("web.yaml", "- {hosts: web, tasks: [group: {name: shop}]}"),
+    ]);
+    edit(&project, "hosts", "a\nb\n", "a\n");
+    let report = project.run(0, "diff");
+    assert!(report.contains("1 host removed") && !report.contains("no hosts"), "{report}");
 }

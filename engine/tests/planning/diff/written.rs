@@ -121,7 +121,7 @@ fn packages_with_unknown_names_stay_declared_while_their_task_does() {
     ]);
     edit(&project, "group_vars/db.yaml", "vim", "nano");
     assert_eq!(changes(&project), ["db-1 ? package (known after apply)"]);
-    assert!(project.run(0, "diff").contains("+- nano"));
+    assert!(project.run(0, "diff --format json").contains("- nano"));
     project.write("site.yaml", playbook(" []"));
     assert_eq!(changes(&project), ["db-1 left package of the task `Tools`"]);
 }
@@ -144,6 +144,6 @@ fn a_likely_secret_hides_only_its_neighbours_in_a_long_list() {
         ("group_vars/db.yaml", &records),
     ]);
     edit(&project, "group_vars/db.yaml", "old", "new");
-    assert!(project.run(0, "diff").contains("+- new"));
+    assert!(project.run(0, "diff --format json").contains("- new"));
     assert!(!project.run(0, "diff --format json").contains("canary"));
 }

@@ -435,6 +435,6 @@ mod tests {
             "none of them brings this"
         );
         let Err(ModuleError::Unknown(why)) = host.files().stat(missing) else { panic!("known") };
-        assert_eq!(why, "/etc/no-such/conf.d may be created by the package no-such");
+        assert_eq!(why, "/etc/no-such/conf.d may be created by an earlier package");
     }
 }

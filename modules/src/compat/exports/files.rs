@@ -34,7 +34,8 @@ pub mod edit {
         pub use ::system::files::edit::blockinfile::{Args, MODULE, MODULE_TRAITS, State};
     }
     pub mod genesis {
-        pub use ::system::files::edit::genesis::{Args, MODULE, MODULE_TRAITS, State};
+        pub use ::system::files::edit::genesis::released::Args;
+        pub use ::system::files::edit::genesis::{MODULE, MODULE_TRAITS, State};
     }
     pub mod ini_file {
         pub use ::system::files::edit::ini_file::{Args, MODULE, MODULE_TRAITS, State};

@@ -8,6 +8,7 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::plugins::Kind as PluginKind;
 use crate::source::SourceLocation;
 use crate::template::scope::{Scope, Scopes};
+use crate::template::syntax::template_name;
 use minijinja::{Error, ErrorKind};
 use std::cell::RefCell;
 use std::fmt;
@@ -189,15 +190,17 @@ pub(crate) fn syntax_diagnostic(
         .unwrap_or("syntax error")
         .replace("end of variable block", "end of the expression");
     let ansible_message = format!("Syntax error in template: {}", jinja_wording(&detail));
+    let place = locate(error, location, line_offset, None);
     let diagnostic =
         Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}"))
             .with_ansible_message(ansible_message)
-            .at(&locate(error, location, line_offset, None));
-    let Some((name, line)) = error.template_source().and_then(unclosed_block) else {
+            .at(&place);
+    // An inline template is too short to need a search.
+    let is_file = line_offset.is_some() || error.name().and_then(template_name::file_of).is_some();
+    let Some((name, line)) = is_file.then(|| unclosed_block(place.source.text())).flatten() else {
         return diagnostic;
     };
-    let line = line_offset.map(|offset| format!(" in line {}", line + offset)).unwrap_or_default();
-    diagnostic.hint(format!("the `{name}`{line} is not closed: add `{{% end{name} %}}`"))
+    diagnostic.hint(format!("the `{name}` in line {line} is not closed: add `{{% end{name} %}}`"))
 }
 
 /// Returns the name and line number of the first block that lacks its end tag.

@@ -69,9 +69,13 @@ fn a_plan_for_a_comment() {
     let hosts = ["web1", "web2", "web3", "db"].map(String::from);
     insta::assert_snapshot!(render(&plan(&hosts, "@@ -1 +1 @@\n-a\n+```\n"), 65_000), @r"
     <!-- engine plan -->
-    ### Plan: 5 hosts, 4 to change.
+    ### Plan: 4 to change on 4 hosts.
 
-    <details><summary><b>web&#91;1:3&#93;, db</b> (4 hosts)</summary>
+    #### Changes
+
+    - **change** file `/etc/x` on web&#91;1:3&#93;, db
+
+    <details><summary>Details for <b>web&#91;1:3&#93;, db</b> (4 hosts)</summary>
 
     &lt;b&gt;Write&#42; (`site.yaml:3`)
     - **change** file `/etc/x`: mode `0644` → `` `x` ``
@@ -83,7 +87,11 @@ fn a_plan_for_a_comment() {
 
     </details>
 
-    No changes: quiet
+    <details><summary>No changes: 1 host</summary>
+
+    quiet
+
+    </details>
     ");
 }
 
@@ -111,7 +119,7 @@ fn what_goes_or_fails_is_told_before_all_else() {
     let text = render(&plan, 45_000);
     assert!(
         text.contains("- **remove** file `/etc/x`")
-            && text.matches("- **change** file `/etc/x`").count() == 5
+            && text.matches("- **change** file `/etc/x`:").count() == 5
             && text.find("- **remove** file") < text.find("<details>")
             && text.len() <= 45_000,
         "{text}"
@@ -147,7 +155,7 @@ fn large_plan(hosts: usize, files: usize) -> Plan {
 #[test]
 fn contents_are_shortened_before_names_are_dropped() {
     let text = render(&large_plan(10, 20), 30_000);
-    assert_eq!(text.matches("- **change** file").count(), 200, "{text}");
+    assert_eq!(text.matches("`: mode").count(), 200, "{text}");
     assert_eq!(text.matches("```diff").count(), 200, "each file gets its share: {text}");
     assert!(text.contains("Shortened to fit") && !text.contains("left out here"), "{text}");
 }
@@ -173,7 +181,11 @@ fn a_shared_change_is_shown_once_even_if_its_task_differs_between_hosts() {
         PlannedChange { name: "/etc/y".into(), fields: Vec::new(), ..row.changes[0].clone() };
     row.changes.push(other);
     let text = render(&plan, 65_000);
-    assert_eq!((text.matches("+shared").count(), text.matches("/etc/y").count()), (1, 1), "{text}");
+    assert_eq!(
+        (text.matches("+shared").count(), text.matches("/etc/y`\n").count()),
+        (1, 1),
+        "{text}"
+    );
 }
 
 #[test]
@@ -211,7 +223,7 @@ fn drift_is_listed_apart_from_the_changes_of_the_commit() {
             parts.split_once("Drift that the apply will also correct").unwrap();
         assert!(from_commit.contains("/etc/x") && !from_commit.contains("/stray"), "{report}");
         assert!(drift.contains("/stray") && !drift.contains("/etc/x"), "{report}");
-        assert_eq!(report.matches("o changes: quiet\n").count(), 1, "{report}");
+        assert_eq!(report.matches("quiet\n").count(), 1, "{report}");
     }
 }
 

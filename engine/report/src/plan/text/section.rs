@@ -111,7 +111,9 @@ impl<'c> SectionWriter<'c> {
                     last_sign = Some(line.sign);
                     let mut wrapped = self.lay_out(line, summary.unknown.is_some(), margin);
                     if let Some(task) = task.take() {
-                        let is_required = self.style.all || !matches!(line.sign, Sign::Change(_));
+                        // Without an option that shows more, the task is never left out.
+                        let is_required = self.long_files == LongFiles::Complete
+                            || !matches!(line.sign, Sign::Change(_));
                         add_task_comment(&mut wrapped, task, is_required, paint);
                     }
                     out.push_str(&wrapped.finish());

@@ -7,6 +7,7 @@ use super::{
     ContentDisplay, abandoned_waves, controller_files, external, http, journal, live_output,
     possible_removals, resumed_checks, revert_after, rules,
 };
+use crate::apply::context::missing_handlers;
 use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::context::{TaskContext, calls};
@@ -16,7 +17,6 @@ use crate::apply::run::package_tasks::can_batch_packages;
 use crate::apply::run::records::ledger::stable_task_id;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::Reviewer;
-use crate::apply::task::handlers;
 use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_depends_on_check_mode, mark_result_as_predicted};
 use contract::module::{Effects, Module};
@@ -293,7 +293,8 @@ pub(crate) async fn send_with_journal_step(
         rules::attach_protection(ctx, target, &mut request)?;
     }
     // After the change, the corrected task would have nothing to do, and would notify no handler.
-    let handler_error = handlers::error_after_change(ctx, scope).filter(|_| reviewer.is_none());
+    let handler_error =
+        missing_handlers::error_after_change(ctx, scope).filter(|_| reviewer.is_none());
     let is_forbidden = handler_error.is_some() && live && request.rollback_timer.is_none();
     if is_forbidden {
         request.permission = Permission::ReadOnly;

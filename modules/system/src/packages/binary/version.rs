@@ -56,7 +56,8 @@ impl<'a> VersionCheck<'a> {
 
     /// Runs the program at `path`.
     pub(super) fn run(&self, host: &mut Host, path: &Path) -> Reported {
-        let program = path.display().to_string();
+        // A bare name would be looked up in `PATH`.
+        let program = Path::new(".").join(path).display().to_string();
         let argv = std::iter::once(&program).chain(self.arguments);
         match host.query(&Command { timeout: Some(TIMEOUT), ..Command::new(argv) }) {
             Ok(output) => {

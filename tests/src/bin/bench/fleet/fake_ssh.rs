@@ -119,10 +119,6 @@ mod tests {
 
         let arguments = ["plan", "-i", "node.invalid,", "site.yaml", "-e", &ssh];
         let run = Program::engine(arguments, home, home).run().expect_exit(0);
-        insta::assert_snapshot!(run.out, @"
-        no changes: node.invalid
-
-        Plan: 1 host, no changes.
-        ");
+        insta::assert_snapshot!(run.out, @"Plan: 1 host, no changes.");
     }
 }

@@ -178,6 +178,16 @@ pub(super) fn item_ids(genesis: &Json, merge: &[String], key: Option<&str>) -> B
     ids
 }
 
+/// Returns the number of items at each path in `merge`.
+pub(super) fn count_items(args: &Args, genesis: &Json) -> Vec<(String, usize)> {
+    let paths = args.merge.iter().flat_map(|pattern| expand_wildcards(genesis, pattern));
+    let count = |path: String| {
+        let count = items_with_merge_keys(genesis, &path, None).ok()??.len();
+        Some((path, count))
+    };
+    paths.filter_map(count).collect()
+}
+
 /// Looks up a dotted path in JSON; numbers index arrays.
 pub(super) fn get_path<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
     path.split('.').try_fold(json, |json, name| match json {

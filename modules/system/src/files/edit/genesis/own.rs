@@ -85,13 +85,21 @@ pub(super) fn read_current(
     }
 }
 
+/// Returns true if `file` is what the last merge wrote.
+pub(super) fn is_merged(args: &Args, host: &mut Host, file: &[u8]) -> Result<bool, ModuleError> {
+    let record = host.files().read(&record_path(args))?;
+    let record = record.and_then(|text| serde_json::from_slice::<MergeRecord>(&text).ok());
+    Ok(record.is_some_and(|record| record.merged == content_hash(file)))
+}
+
 /// Prepares for overwriting the genesis file with `merged`: saves the node's own genesis, unless
-/// `state: own` already did, and records the merge.
+/// `state: own` already did, and records the merge. Only a node that `is_founding` the chain must be in it.
 pub(super) fn prepare_merge(
     args: &Args,
     host: &mut Host,
     merged: &Json,
     merged_text: &[u8],
+    is_founding: bool,
 ) -> Result<(), ModuleError> {
     let mut copy = host.files().read(&copy_path(args))?;
     let file = host.files().read(&args.path)?;
@@ -115,9 +123,11 @@ pub(super) fn prepare_merge(
             None => Ok(()),
         };
     }
-    let ids = |genesis: &Json| item_ids(genesis, &args.merge, args.key.as_deref());
-    let items = ids(merged);
-    if numbers::parse(&copy).is_ok_and(|own| !ids(&own).is_subset(&items)) {
+    let items = item_ids(merged, &args.merge, args.key.as_deref());
+    if is_founding
+        && numbers::parse(&copy)
+            .is_ok_and(|own| !item_ids(&own, &args.merge, args.key.as_deref()).is_subset(&items))
+    {
         host.warn(format!(
             "{} lacks items of this node's own genesis: is this node missing from `parts`?",
             args.path.display()

@@ -1,0 +1,243 @@
+//! Keeps the genesis of a chain that has started. A genesis identifies its chain, so a node with
+//! another one can never join it.
+
+use super::merge::get_path;
+use super::{Args, numbers, own};
+use host::Host;
+use host::files::FileKind;
+use protocol::change::{Action, Change};
+use protocol::model::kind::RECREATED_FIELD;
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
+use serde_json::Value as Json;
+
+const HAS_DATA: &str = "has_data";
+/// The return value with the text of a started node's genesis.
+const AGREED: &str = "agreed_text";
+const REPLACE_HINT: &str =
+    "to start a new chain instead, set `replace: true` and delete the data of every node";
+
+/// Where the content of the genesis file comes from.
+pub(super) enum Source {
+    /// The genesis of the started nodes, and its text.
+    Agreed(Json, String),
+    /// The nodes' own files, which are to be merged.
+    Parts(Vec<Value>),
+}
+
+fn has_data(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
+    let Some(data) = &args.data else { return Ok(false) };
+    Ok(match host.files().stat_followed(data)? {
+        Some(stat) if stat.kind == FileKind::Directory => {
+            host.files().list(data)?.is_some_and(|names| !names.is_empty())
+        }
+        stat => stat.is_some(),
+    })
+}
+
+/// Returns the text of this node's genesis file if the node has started.
+fn started_text(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    if !has_data(args, host)? {
+        return Ok(None);
+    }
+    let text = host.files().read(&args.path)?.map(String::from_utf8).transpose();
+    text.map_err(|_| ModuleError::failed(format!("{} is not UTF-8", args.path.display())))
+}
+
+/// Returns what the other nodes need to know about this node's chain.
+pub(super) fn describe_node(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.data.is_none() {
+        return Ok(Outcome::new());
+    }
+    let agreed = started_text(args, host)?.map_or(Value::Null, Value::from);
+    Ok(Outcome::new().with(HAS_DATA, has_data(args, host)?).with(AGREED, agreed))
+}
+
+/// Decides between the genesis of the started nodes and a merge.
+pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Source, ModuleError> {
+    if args.data.is_none() {
+        return Ok(Source::Parts(parts.to_vec()));
+    }
+    // This node comes first, so that its file keeps its formatting.
+    let mut holders = Vec::from_iter(started_text(args, host)?.map(|it| ("this node".into(), it)));
+    let (mut is_started, mut absent) = (has_data(args, host)?, None);
+    for (number, part) in (1..).zip(parts) {
+        if matches!(part, Value::Null) {
+            absent = absent.or(Some(number));
+            continue;
+        }
+        let Some(has_data) = part.get(HAS_DATA) else {
+            return Err(Failure::new(format!(
+                "part {number} of `parts` does not say whether its node has started"
+            ))
+            .hint("set `data` in the task with `state: own` too, and pass its whole result")
+            .into());
+        };
+        is_started |= *has_data == Value::from(true);
+        let text = part.get(AGREED).and_then(Value::as_str);
+        holders.extend(text.map(|text| (format!("the node of part {number}"), text.to_owned())));
+    }
+    if is_started && !args.replace {
+        return agree(args, holders);
+    }
+    if let Some(number) = absent {
+        return Err(Failure::new(format!(
+            "the node of part {number} is not in this run, and a new genesis needs every node"
+        ))
+        .hint("run on all nodes, or on at least one that has started")
+        .into());
+    }
+    Ok(Source::Parts(parts.iter().filter_map(|part| part.get("own_text")).cloned().collect()))
+}
+
+/// Returns the genesis that all `holders` have. Each is a description of a node and its file's text.
+fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Source, ModuleError> {
+    let parse = |(node, text): &(String, String)| {
+        numbers::parse(text.as_bytes()).map_err(|error| {
+            ModuleError::failed(format!("the genesis of {node} is not JSON: {error}"))
+        })
+    };
+    let Some(first) = holders.first() else {
+        return Err(Failure::new(
+            "the chain has started, but no node with data has a genesis file",
+        )
+        .hint(format!("restore {} on one of them; {REPLACE_HINT}", args.path.display()))
+        .into());
+    };
+    let genesis = parse(first)?;
+    for other in holders.iter().filter(|other| other.1 != first.1) {
+        if parse(other)? != genesis {
+            return Err(Failure::new(format!(
+                "{} and {} have started with different genesis files",
+                first.0, other.0
+            ))
+            .hint(format!("delete the data of the node that is on the wrong chain; {REPLACE_HINT}"))
+            .into());
+        }
+    }
+    for (path, value) in &args.set {
+        if get_path(&genesis, &path.to_string()) != Some(&numbers::from_value(value)) {
+            return Err(Failure::new(format!(
+                "`set` changes `{path}` in the genesis of a chain that has started"
+            ))
+            .hint(format!("set the chain's value again; {REPLACE_HINT}"))
+            .into());
+        }
+    }
+    Ok(Source::Agreed(genesis, first.1.clone()))
+}
+
+/// Reports that `merged` ends this node's chain, or may end it if the task does not name its data.
+pub(super) fn announce_new_genesis(
+    args: &Args,
+    host: &mut Host,
+    merged: &Json,
+) -> Result<(), ModuleError> {
+    let Some(file) = host.files().read(&args.path)? else { return Ok(()) };
+    if numbers::parse(&file).is_ok_and(|present| present == *merged) {
+        return Ok(());
+    }
+    let path = args.path.display().to_string();
+    if has_data(args, host)? {
+        let change = Change::new(Action::Update, "genesis", path);
+        host.record_change(change.field(RECREATED_FIELD, false, true));
+    } else if args.data.is_none() && own::is_merged(args, host, &file)? {
+        host.warn(format!(
+            "a new genesis in {path} starts a new chain; to keep a chain that has started, set `data`"
+        ));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::MODULE;
+    use super::*;
+    use contract::test_support::{ModuleHarness, merge_arguments};
+    use protocol::protection::Destruction;
+    use serde_json::json;
+
+    fn arguments(node: &str, extra: &Json) -> Json {
+        let paths =
+            json!({"path": format!("/scratch/{node}"), "data": format!("/scratch/{node}.db")});
+        merge_arguments(paths, extra)
+    }
+
+    /// Initialises the nodes that are new, and returns the parts. `-` is a node that is down.
+    fn parts(harness: &mut ModuleHarness, nodes: &str) -> Json {
+        let part = |node: &str| {
+            if node == "-" {
+                return Json::Null;
+            }
+            if harness.read(node).is_none() {
+                harness.write(node, json!({"time": node, "validators": [node]}).to_string());
+            }
+            let (outcome, _) = harness.apply(&MODULE, arguments(node, &json!({"state": "own"})));
+            numbers::from_value(&Value::from(outcome.returns))
+        };
+        nodes.split(' ').map(part).collect()
+    }
+
+    /// Returns the nodes `a` and `b` of a chain that has started, and its genesis.
+    fn started_chain() -> (ModuleHarness, Option<String>) {
+        let mut harness = ModuleHarness::new();
+        let parts = json!({"parts": parts(&mut harness, "a b")});
+        for node in ["a", "b"] {
+            harness.assert_converges(&MODULE, arguments(node, &parts));
+        }
+        harness.write("a.db", "block");
+        harness.write("b.db", "block");
+        let genesis = harness.read("a");
+        (harness, genesis)
+    }
+
+    #[test]
+    fn a_node_joins_while_a_founder_is_down() {
+        let (mut harness, genesis) = started_chain();
+        let parts = json!({"parts": parts(&mut harness, "- b c")});
+        for node in ["c", "b"] {
+            let (outcome, _) = harness.apply(&MODULE, arguments(node, &parts));
+            assert_eq!(harness.read(node), genesis);
+            assert_eq!(outcome.returns.get("counts").unwrap().to_string(), "{'validators': 2}");
+            assert_eq!(harness.host.take_warnings(), [""; 0]);
+            assert!(harness.apply(&MODULE, arguments(node, &parts)).1.is_empty());
+        }
+    }
+
+    #[test]
+    fn nothing_but_replace_starts_a_new_chain() {
+        let (mut harness, genesis) = started_chain();
+        let (all, new) = (parts(&mut harness, "a b c"), parts(&mut harness, "- - c"));
+        harness.write("x.db", "block");
+        for (node, extra, expected) in [
+            ("c", json!({"parts": new}), "needs every node"),
+            ("a", json!({"parts": all, "set": {"time": "now"}}), "`set` changes `time`"),
+            ("a", json!({"parts": [{"validators": []}]}), "does not say whether"),
+            ("a", json!({"parts": parts(&mut harness, "a x")}), "different genesis files"),
+            (
+                "a",
+                json!({"parts": parts(&mut harness, "a -"), "replace": true}),
+                "needs every node",
+            ),
+        ] {
+            let message = harness.expect_failure(&MODULE, arguments(node, &extra));
+            assert!(message.contains(expected), "{message}");
+        }
+        assert_eq!(harness.read("a"), genesis);
+        let replace = arguments("a", &json!({"parts": all, "replace": true}));
+        let (_, changes) = harness.assert_converges(&MODULE, replace);
+        assert_eq!(changes.iter().find_map(Destruction::of_change), Some(Destruction::Replacement));
+        assert!(harness.read("a").unwrap().contains("\"c\""));
+    }
+
+    #[test]
+    fn without_data_a_second_merge_warns() {
+        let mut harness = ModuleHarness::new();
+        harness.write("g", json!({"validators": ["a"]}).to_string());
+        for (other, is_new_chain) in [("b", false), ("b", false), ("c", true)] {
+            let parts = json!([{"validators": ["a"]}, {"validators": [other]}]);
+            harness.apply(&MODULE, json!({"path": "/scratch/g", "parts": parts}));
+            assert_eq!(harness.host.take_warnings().concat().contains("new chain"), is_new_chain);
+        }
+    }
+}
