@@ -171,7 +171,8 @@ impl Run {
             let text = line.trim_start();
             let indent = line.len() - text.len();
             if indent == 0 {
-                in_host_section = line.split(", ").any(|h| h == host);
+                let hosts = line.split("  ").next().unwrap_or_default();
+                in_host_section = hosts.split(", ").any(|h| h == host);
             }
             // Resources under a role or a reason are indented further, and file content further
             // still.

@@ -97,7 +97,7 @@ fn a_reviewer_sees_versions_and_revoked_keys() {
     let plan = project.run(0, "plan site.yaml -e version=1.5.0 --out plan.json");
     assert!(plan.contains("version 1.4.2 -> 1.5.0") && !plan.contains("blake3"), "{plan}");
     assert!(plan.contains("AAA bob") && !plan.contains("hunter"), "{plan}");
-    project.run(0, "apply --yes plan.json");
+    project.run(0, "apply --yes plan.json -e version=1.5.0");
 }
 
 #[test]

@@ -402,3 +402,21 @@ fn a_result_that_check_mode_shares_still_enables_a_query() {
     project.run(0, "plan");
     assert!(project.path("executed").exists());
 }
+
+#[test]
+fn a_loop_over_an_unknown_result_is_planned_on_every_host() {
+    let site = "
+- hosts: all
+  gather_facts: false
+  tasks:
+    - command: ./build
+    - {find: {paths: ., patterns: '*.tmp'}, register: found}
+    - {file: {path: '{{ item.path }}', state: absent}, loop: '{{ found.files }}'}";
+    let hosts = "h[1:4]\n[all:vars]\nansible_connection=local\n";
+    let project = Project::new(&[("site.yaml", site), ("hosts", hosts)]);
+    // Which host runs ahead of the others differs between runs.
+    for verbosity in ["", "", "", " -vvv"] {
+        let plan = project.run(0, &format!("plan -i hosts{verbosity}"));
+        assert!(plan.contains("4 to run, 4 known after apply."), "{plan}");
+    }
+}

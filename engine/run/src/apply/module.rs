@@ -232,6 +232,9 @@ pub(crate) async fn run_with_content(
     }
     let is_skipped = traits.reports_skipped && matches!(response.status, WireStatus::Skipped);
     let mut result = result_from_response(response, target.delegate);
+    // An unknown result with one known value would pass for a whole one.
+    let invocation =
+        invocation.filter(|_| !(result.status == Status::Unknown && result.returns.is_empty()));
     result.returns.extend(invocation.map(|value| ("invocation".into(), value)));
     if result.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
         // Ansible's module library adds it.

@@ -5,6 +5,7 @@ use crate::plan::rendered::{Block, Line, Rendered, Sign};
 use crate::plan::resource::{self, ResourceLine};
 use plan::{PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
+use protocol::model::kind::Kind;
 use std::fmt::Write;
 use terminal::escape::{escape_multiline, escape_single_line};
 
@@ -44,6 +45,14 @@ pub(super) fn render_task(task: &PlannedTask, row: &PlannedResult, shows_all: bo
         }
     }
     lines.into_iter().for_each(|line| push_resource(&mut out, line));
+    // If only a module's arguments are known, the task's name says what they are for.
+    if let ([change], Some(Block::Line(line))) = (&row.changes[..], out.blocks.first_mut())
+        && row.is_unknown()
+        && line.sign == Sign::Change(Action::Run)
+        && Kind::of(&change.kind) != Kind::Command
+    {
+        line.sign = Sign::Task;
+    }
     out
 }
 

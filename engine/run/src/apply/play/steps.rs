@@ -241,10 +241,13 @@ impl Batch {
                             Err(rollback) if rollback.depends_on_pending_hosts => {
                                 slot.wait_for_turn().await
                             }
-                            Err(_) if snapshot.earlier_steps_finished || run.is_stopped() => {
+                            // Only an attempt that assumed nothing is final.
+                            Err(_) if snapshot.pending.is_none() || run.is_stopped() => {
                                 record_unreached_task(run, step, std::slice::from_ref(host));
                                 return;
                             }
+                            // It ran ahead of the other hosts.
+                            Err(_) if snapshot.earlier_steps_finished => slot.wait_for_turn().await,
                             Err(_) => {}
                         }
                     } else if snapshot.earlier_steps_finished {

@@ -14,7 +14,9 @@ pub(super) fn point_to_unused_file(run: &Run, outcome: &mut TaskOutcome) {
     let playbook_vars = read(&run.fleet.playbook_vars).clone();
     let unused = read(&run.fleet.inventory).unused_group_vars(&playbook_vars);
     let is_missing = |variable: &String| problem.summary.contains(&format!("`{variable}`"));
-    if let Some((name, _)) = unused.iter().find(|(_, vars)| vars.keys().any(is_missing)) {
+    // A file is listed both with and without its extension.
+    let defining = unused.iter().filter(|(_, vars)| vars.keys().any(is_missing));
+    if let Some(name) = defining.map(|(name, _)| name).min_by_key(|name| name.len()) {
         let hint = format!(
             "`group_vars/{name}` defines it, but the inventory has no group `{name}`: name the file after a group"
         );
