@@ -35,7 +35,8 @@ fn shop() -> Project {
 
 /// Replaces what differs between machines and runs.
 fn stable(project: &Project, text: &str) -> String {
-    let text = text.replace(&project.path("").display().to_string(), "");
+    let text =
+        crate::support::join_comments(text).replace(&project.path("").display().to_string(), "");
     let patterns = [(r"\d+\.\ds\b", "0.0s"), (r"\d{8}T\d{6}Z-\w+", "RUN"), (r",\s+owner \S+", "")];
     let replace = |text: String, (pattern, with): &(&str, &str)| {
         regex::Regex::new(pattern).unwrap().replace_all(&text, *with).into_owned()

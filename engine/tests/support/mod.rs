@@ -51,10 +51,11 @@ pub(crate) fn replace_owner(owner: &str, output: &str) -> String {
         .replace(&format!("owner {user}\n"), &format!("owner {owner}\n"))
 }
 
-/// Moves each task comment in a plan to the end of the previous line. Whether it fits there depends
-/// on the length of the current user's name.
+/// Moves each task comment in a plan to the end of the previous line, and drops it after an owner.
+/// Whether it fits there depends on the length of the current user's name.
 pub(crate) fn join_comments(plan: &str) -> String {
-    regex::Regex::new(r"\n +# ").unwrap().replace_all(plan, "  # ").into_owned()
+    let joined = regex::Regex::new(r"\n +# ").unwrap().replace_all(plan, "  # ");
+    regex::Regex::new(r"(owner \S+)  # .*").unwrap().replace_all(&joined, "$1").into_owned()
 }
 
 impl SshServer {
