@@ -409,7 +409,7 @@ fn a_loop_over_an_unknown_result_is_planned_on_every_host() {
 - hosts: all
   gather_facts: false
   tasks:
-    - command: ./build
+    - command: sh build
     - {find: {paths: ., patterns: '*.tmp'}, register: found}
     - {file: {path: '{{ item.path }}', state: absent}, loop: '{{ found.files }}'}";
     let hosts = "h[1:4]\n[all:vars]\nansible_connection=local\n";

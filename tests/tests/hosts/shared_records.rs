@@ -64,12 +64,13 @@ fn prune_revokes_memberships_and_stops_a_renamed_unit_first() {
         )
     };
     engine("root", &play("ann, eve", "old"), 0, "apply --yes");
-    engine("root", &play("ann", "new"), 0, "apply --yes --prune --fail-on replace");
+    engine("root", &play("ann", "new"), 2, "apply --yes --prune --fail-on replace");
     assert_eq!(
         hosts.sh(0, "id -nG ann; id -nG eve; systemctl is-active new"),
         "ann adm sudo\neve adm\nactive\n"
     );
-    engine("root", "tasks: []", 0, "drift");
+    // Her account existed before, and waits for a decision.
+    assert!(engine("root", "tasks: []", 2, "drift").contains("user eve"));
 }
 
 #[test]

@@ -193,7 +193,7 @@ fn read_only_commands_print_what_the_apply_gets() {
     write_project(directory.path(), &hosts, &READ_ONLY.map(String::from)).unwrap();
     engine(directory.path(), &["apply", "--yes"]).expect_exit(0);
     engine(directory.path(), &["plan", "--observe", "--detailed-exitcode"]).expect_exit(0);
-    let blind = engine(directory.path(), &["plan", "--detailed-exitcode"]).expect_exit(2);
+    let blind = engine(directory.path(), &["plan", "-v", "--detailed-exitcode"]).expect_exit(2);
     assert_eq!(blind.err.matches("--observe").count(), 1, "{}", blind.err);
 }
 

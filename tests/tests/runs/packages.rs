@@ -234,9 +234,9 @@ fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     );
 
     // The first task changes the last item's dependencies, which no plan can predict.
-    let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
-    let add_dependency =
-        json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
+    let add_dependency = json!({"lineinfile": {
+        "path": "/srv/repository/Packages", "insertafter": "^Package: x-e$", "line": "Depends: x-f",
+    }});
     save(json!([add_dependency, each(&["x-c", "x-d", "x-e"])]));
     hosts.sh(
         0,

@@ -275,8 +275,9 @@ impl SurveyRequest {
         let plaintexts = plaintexts::find(&self.revisions, &self.changed);
         let is_unspecified =
             is_discovered && self.inventory.is_empty() && self.playbooks.is_empty();
-        let has_project = !scopes.is_empty()
-            && !(inventory_files[1].is_empty() && roles::is_published(&self.revisions[1]));
+        let has_only_roles =
+            || inventory_files[1].is_empty() && roles::is_published(&self.revisions[1]);
+        let has_project = !scopes.is_empty() && !has_only_roles();
         let standalone_roles =
             if is_unspecified && !has_project { roles::find(self) } else { Vec::new() };
         Survey { scopes, is_discovered, files, plaintexts, standalone_roles }
