@@ -25,9 +25,17 @@ const SELF_UPDATING_PATHS: [&str; 6] = [
 /// The files with which the harness connects an outbound-only host to the bus. They differ by host.
 const BUS_AGENT_PATHS: [&str; 2] = ["opt/engine-bus", "etc/systemd/system/engine-agent.service"];
 
-/// Prefixes of transient units that are created for each login or container.
-const TRANSIENT_UNITS: [&str; 6] =
-    ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
+/// Prefixes of transient units that are created for each login or container, or by `systemd-run`. After
+/// a lost session, the job that deletes its backups waits for two minutes in such a unit.
+const TRANSIENT_UNITS: [&str; 7] = [
+    "session-",
+    "user@",
+    "user-runtime-dir@",
+    "run-r",
+    "run-user-",
+    "run-docker",
+    "var-lib-docker",
+];
 
 /// A snapshot of a host's files and units. Two snapshots are equal if nothing changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,10 +98,8 @@ impl HostState {
 
 /// Prints one line per unit: its name, whether it is enabled and active, and when its main process
 /// started.
-/// It leaves out the job that deletes a lost session's backups, which ends by itself after two minutes.
-const LIST_UNITS_COMMAND: &str = "systemctl show --property=Id,Description,UnitFileState,ActiveState,ExecMainStartTimestampMonotonic,Where '*.service' '*.timer' '*.socket' '*.mount' \
-    | awk -F= '/^$/ {if (!skip) print id, rest; rest = \"\"; next} $1 == \"Id\" {id = $2; next} \
-      $1 == \"Description\" {skip = /sleep 120; cd /; next} {rest = rest $0 \" \"} END {if (!skip) print id, rest}'";
+const LIST_UNITS_COMMAND: &str = "systemctl show --property=Id,UnitFileState,ActiveState,ExecMainStartTimestampMonotonic,Where '*.service' '*.timer' '*.socket' '*.mount' \
+    | awk -F= '/^$/ {print id, rest; rest = \"\"; next} $1 == \"Id\" {id = $2; next} {rest = rest $0 \" \"} END {print id, rest}'";
 
 /// Returns every file in the compared directories under `root`.
 fn files(root: &Path, excluded: &[&str]) -> BTreeMap<String, String> {
