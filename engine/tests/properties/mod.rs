@@ -122,7 +122,7 @@ impl Site {
 fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
     let (mut certain, mut uncertain_tasks) = (BTreeSet::new(), BTreeSet::new());
     let (mut hosts, mut task) = ("", "");
-    let mut lines = text.lines().take_while(|line| !line.starts_with("Also runs")).peekable();
+    let mut lines = text.lines().take_while(|line| !line.starts_with("Also runs"));
     while let Some(line) = lines.next() {
         let trimmed = line.trim_start();
         let indent = line.len() - trimmed.len();
@@ -137,8 +137,10 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         else {
             continue;
         };
-        // The task name follows its first change, or is on the next line if it does not fit.
-        let below = lines.peek().and_then(|next| next.trim_start().strip_prefix("# "));
+        // The task name follows its first change, or ends one of its continuation lines.
+        let margin = " ".repeat(indent + 4);
+        let mut continuation = lines.clone().take_while(|next| next.starts_with(&margin));
+        let below = continuation.find_map(|next| Some(next.split_once("  # ")?.1));
         task = rest.split_once("  # ").map(|(_, task)| task).or(below).unwrap_or(task);
         if sign == "x" {
             continue;
