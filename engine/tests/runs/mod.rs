@@ -7,6 +7,7 @@ mod copied_modes;
 mod destroy;
 mod drift;
 mod generated;
+mod genesis;
 mod host_state;
 mod interruptions;
 mod last_result;

@@ -94,7 +94,7 @@ fn each_trait_belongs_to_exactly_these_modules() {
     assert_eq!(flagged(|traits| traits.runs_external_module), "foreign");
     assert_eq!(
         flagged(|traits| traits.writes_companion_files),
-        "apt_repository authorized_key blockinfile cron htpasswd ini_file known_hosts \
+        "apt_repository authorized_key blockinfile cron genesis htpasswd ini_file known_hosts \
          lineinfile sysctl user yum_repository"
     );
     assert_eq!(flagged(|traits| traits.writes_controller_files), "synchronize");

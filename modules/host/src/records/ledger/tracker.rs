@@ -294,7 +294,9 @@ impl TrackedTask {
                     finding.removal = RemovalPolicy::IfUnchanged;
                 }
                 // Any other module writes a whole file to change only a part of it.
-                finding.sets_content &= traits.owns_files || Kind::of(&finding.kind) == Kind::Link;
+                finding.sets_content &= traits.owns_files
+                    || finding.claim.managed_properties.content
+                    || Kind::of(&finding.kind) == Kind::Link;
                 let is_file = Kind::of(&finding.kind) == Kind::File && !finding.absent;
                 finding.claim.managed_properties.content = finding.sets_content
                     && !(is_file && keeps_content)
@@ -432,6 +434,19 @@ impl Host {
     /// Starts collecting the resources of the current module run. Call it after `begin_module_run`.
     pub fn track(&mut self, task: TrackedTask) {
         self.memory.module_run.set(task);
+    }
+
+    /// Declares the whole content of a file that the task writes, although its module does not
+    /// always own its files. Drift then compares the file with its recorded digest.
+    #[doc(hidden)]
+    pub fn declare_content(&mut self, path: &Path) -> Result<(), ModuleError> {
+        let resolved_path = self.files().resolve_recording_links(path, true, &mut Vec::new())?;
+        let id = ResourceId::of_path(&resolved_path);
+        if let Some(finding) = self.tracker().and_then(|tracker| tracker.findings.get_mut(&id)) {
+            finding.claim.incidental = false;
+            finding.claim.managed_properties.content = true;
+        }
+        Ok(())
     }
 
     /// Stops collecting resources.

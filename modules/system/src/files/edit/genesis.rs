@@ -54,12 +54,17 @@ contract::with_released_arguments! {
             /// data must be deleted.
             #[added_after = "0.2.0"]
             replace: bool = false,
+            /// With `state: own`, this node's part if the node generates no genesis, as a dictionary or
+            /// JSON text. The task then writes nothing, and `path` may be missing.
+            #[added_after = "0.2.0"]
+            part: Option<Value>,
         } with file attributes
     }
 }
 
 contract::module! {
     name: "genesis", collection: "engine", aliases: [], effects: Local,
+    traits: [writes_companion_files],
     resources: |task| {
         task.resources(Kind::File, "{path}").edited().only_if(!task.is("state", &["own"]))
     },
@@ -79,8 +84,8 @@ contract::module! {
           The first merge needs every node. Once a node has `data`, the chain has started: its genesis no longer changes, new and restored \
           nodes get a copy, and one reachable node with `data` is enough. It is an error if two such nodes disagree, or if `set` differs \
           from their genesis. Without `data`, every merge follows `parts`, so a new node changes the genesis of all.\n\n\
-          If a node is initialised again, its new genesis replaces the saved copy. An edit to a merged file is undone, unless it removes \
-          the node's own items, which is an error. With a single node, an edit counts as a new genesis.\n\n\
+          If a node is initialised again, its new genesis replaces the saved copy. Until the node has `data`, an edit to a merged file is undone, \
+          unless it removes the node's own items, which is an error. With a single node, an edit counts as a new genesis.\n\n\
           Numbers keep every digit. `own` holds integers of any size, but fractions only as floats. If that would round a fraction, the \
           merge fails: pass `own_text`, the same genesis as JSON text. A fraction written in YAML is a float too, so give such a \
           part as JSON text.",
@@ -92,10 +97,27 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    match args.state {
-        State::Own => read_own_genesis(args, host),
-        State::Merged => write_merged_genesis(args, host),
+    match (&args.state, &args.part) {
+        (State::Own, None) => read_own_genesis(args, host),
+        (State::Own, Some(part)) => return_given_part(args, host, part),
+        (State::Merged, None) => write_merged_genesis(args, host),
+        (State::Merged, Some(_)) => {
+            Err(ModuleError::failed("`part` needs `state: own`; a merge takes `parts`"))
+        }
     }
+}
+
+/// Implements `state: own` for a node that generates no genesis.
+fn return_given_part(args: &Args, host: &mut Host, part: &Value) -> Result<Outcome, ModuleError> {
+    if let Some(description) = part.first_unknown() {
+        return Err(ModuleError::Unknown(description.to_string()));
+    }
+    host.declare_nothing();
+    let part = parse_part(part, "`part`")?;
+    Ok(agreement::describe_node(args, host)?
+        .with("own", numbers::to_value(&part))
+        .with("own_text", numbers::restore(&part.to_string()))
+        .with("path", args.path.display().to_string()))
 }
 
 /// Implements `state: own`: returns the genesis that this node generated last, and saves a copy.
@@ -124,7 +146,12 @@ fn write_file(args: &Args, host: &mut Host, path: &Path, text: Vec<u8>) -> Resul
     {
         desired.mode = Some(Mode::Bits(0o600));
     }
-    host.files().converge(path, &desired).map(drop)
+    host.files().converge(path, &desired)?;
+    // Planning the task again cannot reveal an edit, because a started node's file is the reference.
+    if args.data.is_some() {
+        host.declare_content(path)?;
+    }
+    Ok(())
 }
 
 /// Implements `state: merged`: merges all `parts`, saves this node's original, and writes the
@@ -146,7 +173,9 @@ fn write_merged_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleE
             (Merged { counts: count_items(args, &genesis), genesis, warnings: Vec::new() }, text)
         }
         Source::Parts(parts) => {
-            let parts = parts.iter().enumerate().map(|(i, part)| parse_part(part, i));
+            let parts = (1..)
+                .zip(&parts)
+                .map(|(number, part)| parse_part(part, &format!("part {number} of `parts`")));
             let parts = parts.collect::<Result<Vec<_>, _>>()?;
             reject_rounded_part(args, host, &parts)?;
             let merged = merge_parts(args, &parts)?;
@@ -179,20 +208,18 @@ fn reject_rounded_part(args: &Args, host: &mut Host, parts: &[Json]) -> Result<(
         .into())
 }
 
-/// Converts the item of `parts` at `index`, JSON text or a dictionary, into a JSON object.
-fn parse_part(part: &Value, index: usize) -> Result<Json, ModuleError> {
+/// Converts a part, JSON text or a dictionary, into a JSON object. Errors call it `name`.
+fn parse_part(part: &Value, name: &str) -> Result<Json, ModuleError> {
     let json = match part.as_str() {
-        Some(text) => numbers::parse(text.as_bytes()).map_err(|e| {
-            ModuleError::failed(format!("part {} of `parts` is not JSON: {e}", index + 1))
-        })?,
+        Some(text) => numbers::parse(text.as_bytes())
+            .map_err(|e| ModuleError::failed(format!("{name} is not JSON: {e}")))?,
         None => numbers::from_value(part),
     };
     if json.is_object() {
         return Ok(json);
     }
     Err(ModuleError::failed(format!(
-        "part {} of `parts` must be a genesis, which is a dictionary, not a {}",
-        index + 1,
+        "{name} must be a genesis, which is a dictionary, not a {}",
         part.type_name()
     )))
 }

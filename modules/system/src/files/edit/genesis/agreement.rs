@@ -111,7 +111,10 @@ fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Source, ModuleEr
                 "{} and {} have started with different genesis files",
                 first.0, other.0
             ))
-            .hint(format!("delete the data of the node that is on the wrong chain; {REPLACE_HINT}"))
+            .hint(format!(
+                "if {} was edited on a node, delete it there to get a new copy. If a node is on another chain, delete its data",
+                args.path.display()
+            ))
             .into());
         }
     }
@@ -228,6 +231,22 @@ mod tests {
         let (_, changes) = harness.assert_converges(&MODULE, replace);
         assert_eq!(changes.iter().find_map(Destruction::of_change), Some(Destruction::Replacement));
         assert!(harness.read("a").unwrap().contains("\"c\""));
+    }
+
+    #[test]
+    fn a_given_part_counts_only_until_the_chain_starts() {
+        let mut harness = ModuleHarness::new();
+        for (limit, is_started, expected) in [(1, false, 1), (2, false, 2), (3, true, 2)] {
+            if is_started {
+                harness.write("a.db", "block");
+            }
+            let own = json!({"state": "own", "part": {"limit": limit}});
+            let (own, changes) = harness.apply(&MODULE, arguments("a", &own));
+            assert!(changes.is_empty());
+            let parts = [numbers::from_value(&Value::from(own.returns))];
+            harness.apply(&MODULE, arguments("a", &json!({"parts": parts, "merge": []})));
+            assert!(harness.read("a").unwrap().contains(&format!("\"limit\": {expected}")));
+        }
     }
 
     #[test]

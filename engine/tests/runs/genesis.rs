@@ -1,0 +1,49 @@
+//! Drift, undo and destroy of the files that `genesis` writes.
+
+use super::orphans::site;
+use crate::support::project::Project;
+
+const APPLY: &str = "apply --yes -i hosts site.yaml";
+const GENERATED: &str = r#"{"validators": ["mine"]}"#;
+const WITH_DATA: &str = "
+  - {genesis: {path: @/g, data: @/blocks, state: own}, register: part}
+  - genesis: {path: @/g, data: @/blocks, parts: ['{{ part }}'], set: {chain_id: x}}";
+const WITHOUT_DATA: &str = "
+  - {genesis: {path: @/g, state: own}, register: part}
+  - genesis: {path: @/g, parts: ['{{ part.own }}'], set: {chain_id: x}}";
+
+fn merged(tasks: &str) -> Project {
+    let new_file = "\n  - genesis: {path: @/new, parts: [{validators: [a]}]}";
+    let project = site(&format!("{tasks}{new_file}"));
+    project.write("out/g", GENERATED);
+    project.run(0, APPLY);
+    project
+}
+
+#[test]
+fn destroy_and_undo_remove_only_what_the_module_created() {
+    for tasks in [WITH_DATA, WITHOUT_DATA] {
+        for command in ["destroy", "undo"] {
+            let project = merged(tasks);
+            project.run(0, APPLY);
+            let existing = || {
+                ["g", "g.own", "g.own.merged", "new"]
+                    .map(|it| project.path("out").join(it).exists())
+            };
+            assert_eq!(existing(), [true; 4]);
+            let output = project.run(0, &format!("{command} --yes -i hosts site.yaml"));
+            assert_eq!(existing(), [true, false, false, false], "{tasks}\n{output}");
+            assert_eq!(project.lines("out/g") == [GENERATED], command == "undo");
+        }
+    }
+}
+
+#[test]
+fn an_edit_to_the_genesis_of_a_started_node_is_drift() {
+    let project = merged(WITH_DATA);
+    project.write("out/blocks", "1");
+    project.run(0, "drift -i hosts");
+    project.write("out/g", project.lines("out/g").concat().replace("mine", "other"));
+    let output = project.run(2, "drift -i hosts");
+    assert!(output.contains("out/g "), "{output}");
+}
