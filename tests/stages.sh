@@ -68,7 +68,7 @@ build_packages() {
   # The packaged program must use its embedded agents, so the tests get a directory without other agents.
   rm -rf "$builds/packaged"
   mkdir "$builds/packaged"
-  cp "$builds/dist/engine" "$builds/quick/loom" "$builds/packaged"
+  cp "$builds/dist/engine" "$builds/quick/loom" "$builds/quick/loom-next" "$builds/packaged"
   ln -s "$(realpath "$target/packages")" "$builds/packaged/packages"
 }
 

@@ -23,7 +23,7 @@ impl Checkout {
         let script = r#"set -e
             mkdir -p "$2/home" "$2/repository/target/$(uname -m)-unknown-linux-gnu/release"
             cp -r "$1/playbooks" "$1/inventory" "$2/repository"
-            cp "$3" "$2/repository/target/$(uname -m)-unknown-linux-gnu/release/loom"
+            cp "$3" "$3-next" "$2/repository/target/$(uname -m)-unknown-linux-gnu/release"
             chmod 755 "$2"
             if [ "$(id -u)" = 0 ]; then chown -R nobody: "$2"; fi"#;
         let status = Command::new("sh")

@@ -137,7 +137,9 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     let (first, others) = others.split_first().unwrap();
     assert_eq!(first, &["apply", "--yes", "-i", "inventory/local.yaml"]);
     engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect_exit(2);
-    engine(first).run().expect_exit(0);
+    let ending = engine(first).run().expect_exit(0).err;
+    let last_node = "loom-3: 127.0.0.1:26687, version 1.0.0, validator, peers 3, height ";
+    assert!(ending.contains(last_node) && ending.contains("mocks"), "{ending}");
     let all_reached =
         |nodes: &Vec<Value>| nodes.iter().all(|node| node["peers"].as_array().unwrap().len() == 3);
     // The playbook waits only until every pair is connected; dialing in both directions takes a
@@ -159,6 +161,22 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     for args in others {
         engine(args).run().expect_exit(0);
     }
+
+    // The demo ends with these commands, and the README repeats them.
+    let printed = |start: &'static str| {
+        ending.lines().map(str::trim).filter(move |line| line.starts_with(start))
+    };
+    let next: Vec<&str> = printed("engine ").collect();
+    let shown = block("$ alias engine").join("\n");
+    assert!(next.iter().all(|command| shown.contains(command)), "{shown}");
+    let run = |index: usize| engine(&engine_arguments(next[index]).unwrap()).run();
+    sandbox.sh(printed("kill ").next().unwrap());
+    let drift = poll_until(|| Some(run(0)).filter(|drift| drift.code == 2)).expect("no drift");
+    assert!(drift.resources("loom-2").concat().contains("running"), "{}", drift.out);
+    run(1).expect_exit(0);
+    run(0).expect_exit(0);
+    let upgraded = run(2).expect_exit(0).err;
+    assert_eq!(upgraded.matches("version 1.1.0, validator").count(), 4, "{upgraded}");
     assert!(
         last.contains(&"loom_state=absent"),
         "the last local command of the README removes the cluster, not {last:?}"

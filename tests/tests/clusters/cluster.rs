@@ -13,9 +13,10 @@ use tests::readme::{commands, engine_arguments};
 use tests::sandbox::Sandbox;
 use tests::{Hosts, Program, Run, poll_until};
 
-/// Paths excluded from snapshots: the agent cache, which is all that a plan leaves on a host, and
-/// the directory in which a run records its lock.
-const IGNORED_PATHS: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
+/// Paths excluded from snapshots: the agent cache, which is all that a plan leaves on a host, the
+/// directory in which a run records its lock, and the blocks.
+const IGNORED_PATHS: [&str; 4] =
+    ["root/.cache", "home/ubuntu/.cache", "var/lib/engine", "var/lib/loom/chaindata/data"];
 
 /// A typical strict packet filter, which allows only ssh.
 const SSH_ONLY_FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
@@ -141,6 +142,12 @@ impl Cluster {
     /// Asserts that every node has dialed all the others and that all have the same genesis.
     #[track_caller]
     fn expect_connected(&self, count: usize) {
+        self.expect_connected_with(count, count);
+    }
+
+    /// Like `expect_connected`, if not all nodes are `validators`.
+    #[track_caller]
+    fn expect_connected_with(&self, count: usize, validators: usize) {
         let mut digests = Vec::new();
         for index in 0..count {
             // The playbook waits only until every pair is connected; dialing in both directions
@@ -153,7 +160,7 @@ impl Cluster {
                 status.unwrap_or_else(|| panic!("node-{index}: {}", self.status(index, index)));
             assert_eq!(
                 (&status["validators"], &status["contract_validators"]),
-                (&count.into(), &count.into())
+                (&validators.into(), &validators.into())
             );
             digests.push(status["genesis"].clone());
         }
@@ -214,16 +221,11 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     );
     cluster.expect_connected(4);
 
-    // With --limit, a node keeps all validators and peers. If another node cannot be read, nothing
-    // changes.
+    // With --limit, a node keeps all validators and peers, also if another node cannot be read.
     cluster.plan_with(&["--limit", "loom-2"]).expect_exit(0);
-    cluster.hosts.sh(2, "rm /var/lib/loom/loom.yml /usr/local/bin/loom");
     let unreachable = unreachable_inventory(&cluster.checkout, "loom-0");
-    expect_refused(
-        &cluster.plan_with(&["-i", &unreachable]),
-        "loom-2",
-        "cannot read the id and validator of loom-0",
-    );
+    cluster.plan_with(&["-i", &unreachable, "--limit", "loom-2"]).expect_exit(0);
+    cluster.hosts.sh(2, "rm /var/lib/loom/loom.yml /usr/local/bin/loom");
     cluster.plan_with(&["--limit", "loom-2", "--out", "limited.json"]).expect_exit(2);
     cluster.engine(&["apply", "limited.json"]).expect_exit(0);
     cluster.plan(0);
@@ -265,6 +267,8 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     {
         assert!(drifted_resources(index).contains(what), "loom-{index}: {}", drift.out);
     }
+    assert!(cluster.plan(3).out.contains("different genesis files"));
+    cluster.hosts.sh(1, "rm /var/lib/loom/genesis.json");
     let plan = cluster.plan(2);
     let planned_resources = |index: usize| plan.resources(&format!("loom-{index}")).join("\n");
     assert!(
@@ -296,12 +300,25 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     cluster.expect_connected(4);
     cluster.plan(0);
 
-    // A wiped host is rebuilt with new keys, which all other nodes receive.
+    // A wiped host gets its keys from a backup, and no other node changes.
+    let genesis = cluster.status(0, 1)["genesis"].clone();
+    let restore = "    loom_backup_password: open sesame\n    loom_restore: [loom-1]\n";
+    cluster.write_inventory_with(4, &binary_path("loom"), restore, |index| {
+        cluster.hosts.address(index)
+    });
+    cluster
+        .engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "playbooks/loom/backup.yaml"])
+        .expect_exit(0);
+    let identity = || {
+        cluster.hosts.sh(1, "curl -sS http://127.0.0.1:46657/status | grep -o 'validator_info.*'")
+    };
+    let (validator, process) = (identity(), first_process());
+    cluster.hosts.sh(1, "systemctl stop loom");
     cluster.hosts.replace(1).unwrap();
     cluster.close_ports(1);
-    expect_refused(&cluster.plan_with(&["--limit", "loom-1"]), "loom-1", "loom-1 has no keys yet");
     cluster.apply_as_reviewed();
     cluster.expect_connected(4);
+    assert_eq!((identity(), first_process()), (validator, process));
     cluster.plan(0);
 
     cluster.write_inventory(5);
@@ -313,8 +330,10 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
             plan.out
         );
     }
+    assert!(!plan.resources("loom-0").concat().contains("genesis"), "{}", plan.out);
     cluster.apply_as_reviewed();
-    cluster.expect_connected(5);
+    cluster.expect_connected_with(5, 4);
+    assert_eq!(cluster.status(4, 0)["genesis"], genesis);
     cluster.plan(0);
 }
 
@@ -369,18 +388,22 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     );
     cluster.plan(0);
 
-    // A node that is initialised again replaces its validator and its peer ID on every node.
+    // Once all blocks are deleted, a node that is initialised again replaces its validator and its
+    // peer ID on every node.
+    for index in 0..3 {
+        cluster.hosts.sh(index, "systemctl stop loom && cd /var/lib/loom && loom reset");
+    }
     let old_key =
         "grep -m1 '\"value\"' /var/lib/loom/chaindata/config/genesis.json.own | cut -d'\"' -f4";
     let old_key = cluster.hosts.sh(2, old_key);
     cluster.hosts.sh(2, "cd /var/lib/loom && runuser -u loom -- loom init --force");
     // The merged genesis that node 1 has as its own still lists the old key.
     let refused = cluster.plan_with(&[]).expect_exit(3);
-    assert!(refused.out.contains("more validators than there are nodes"), "{}", refused.out);
+    assert!(refused.out.contains("a validator that loom-1 does not have"), "{}", refused.out);
     cluster.hosts.sh(1, "mv /root/genesis.json.own /var/lib/loom");
     for host in ["loom-0", "loom-2"] {
         let limited = cluster.plan_with(&["--limit", host]).expect_exit(3);
-        assert!(limited.out.contains("the validators have changed"), "{}", limited.out);
+        assert!(limited.out.contains("a new chain needs every node"), "{}", limited.out);
     }
     cluster.apply_as_reviewed();
     cluster.expect_connected(3);
@@ -478,22 +501,35 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     };
     engine(&["apply", "--yes"], &[]).expect_exit(0);
     let listening = sandbox.sh("ss -Hltn");
-    assert!(listening.contains(":46666 ") && !listening.contains(":9999 "), "{listening}");
+    assert!(listening.contains(":26666 ") && !listening.contains(":9999 "), "{listening}");
 
-    // The stand-in stores no blocks, so the test creates the block store.
     let root = checkout.home().join(".local/share/loom");
-    let blocks = root.join("loom-0/chaindata/data/blockstore.db");
-    std::fs::create_dir(&blocks).unwrap();
-    engine(&["plan", "--detailed-exitcode"], &[]).expect_exit(0);
-    std::fs::write(checkout.path("more.yaml"), "loom: {hosts: {loom-4: {loom_number: 4}}}\n")
-        .unwrap();
-    let refused = engine(&["apply", "--yes"], &["-i", "more.yaml"]).expect_exit(3);
-    assert!(refused.err.contains("split the cluster"), "{}", refused.err);
-    assert!(!root.join("loom-4").exists());
+    let key = |node: &str| root.join(node).join("chaindata/config/priv_validator.json");
+    let read = |path: PathBuf| std::fs::read_to_string(path).unwrap();
+    let password = ["-e", "loom_backup_password=sesame-seed"];
+    let back_up = || engine(&["apply", "--yes", "playbooks/loom/backup.yaml"], &password);
+    back_up().expect_exit(0);
+    let backup = || read(checkout.path("inventory/loom-keys/loom-3.json"));
+    let (saved, secret) = (backup(), serde_json::from_str::<Value>(&read(key("loom-3"))).unwrap());
+    assert!(!saved.contains(secret["priv_key"]["value"].as_str().unwrap()));
 
-    std::fs::remove_dir(blocks).unwrap();
-    let plan = engine(&["plan"], &["-i", "more.yaml"]).expect_exit(0);
-    assert!(plan.out.contains("start a new chain"), "{}", plan.out);
+    // The inventory names a new machine for a validator whose previous one still runs.
+    let moved = serde_json::json!({"loom": {"hosts": {"loom-3": {
+        "loom_number": 4, "loom_home": root.join("new"), "loom_restore": "loom-3"}}}});
+    std::fs::write(checkout.path("moved.yaml"), moved.to_string()).unwrap();
+    let plan = engine(&["plan"], &[["-i", "moved.yaml"], password].concat());
+    expect_refused(&plan, "loom-3", "still connected");
+
+    // A key that was copied by hand is neither run nor saved over the backup.
+    std::fs::copy(key("loom-0"), key("loom-3")).unwrap();
+    for limit in ["all", "loom-3"] {
+        expect_refused(&engine(&["plan"], &["--limit", limit]), "loom-3", "same validator key");
+    }
+    assert!(back_up().expect_exit(3).err.contains("has other keys"));
+    assert_eq!(backup(), saved);
+
+    engine(&["destroy", "--yes"], &[]).expect_exit(0);
+    poll_until(|| sandbox.sh("ss -Hltn").is_empty().then_some(())).expect("a node still runs");
     engine(&["apply", "--yes"], &["-e", "loom_state=absent"]).expect_exit(0);
 }
 

@@ -1,5 +1,6 @@
 //! Playbooks that deploy clusters on real hosts.
 
+mod chains;
 mod cluster;
 mod engines;
 mod ethereum;

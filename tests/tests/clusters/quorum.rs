@@ -251,7 +251,13 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         plan.out,
         plan.err
     );
-    cluster.hosts.sh(2, &format!("echo >>/var/lib/quorum/genesis.json; rm {BACKENDS}"));
+    cluster.plan_with(&["-e", "quorum_gas_limit=0xE0000001"]).expect_exit(0);
+    cluster.hosts.sh(2, "sed -i s/0xE0000000/0xE0000001/ /var/lib/quorum/genesis.json");
+    expect_refused(&cluster.plan_with(&["--limit", "quorum-2"]), "quorum-2", "different genesis");
+    cluster.hosts.sh(
+        2,
+        &format!("cd /var/lib/quorum; echo >>data/static-nodes.json; rm genesis.json {BACKENDS}"),
+    );
     expect_refused(
         &cluster.plan_with(&["-i", &unreachable]),
         "quorum-2",

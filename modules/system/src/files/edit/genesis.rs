@@ -122,7 +122,13 @@ fn return_given_part(args: &Args, host: &mut Host, part: &Value) -> Result<Outco
 
 /// Implements `state: own`: returns the genesis that this node generated last, and saves a copy.
 fn read_own_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let (source_path, text) = own::read_current(args, host)?;
+    let (source_path, text) = own::read_current(args, host).map_err(|error| match error {
+        // The original reason would name the saved copy, which no other program writes.
+        ModuleError::Unknown(_) => {
+            ModuleError::Unknown("an earlier task may write the node's genesis".into())
+        }
+        other => other,
+    })?;
     let parsed = numbers::parse(&text)
         .map_err(|e| ModuleError::failed(format!("{} is not JSON: {e}", source_path.display())))?;
     let own_text = String::from_utf8_lossy(&text).into_owned();

@@ -14,12 +14,9 @@
 
     - name: Read the identity and genesis of the other nodes
       slurp:
-        path: "{{ ethereum_inventory[item.0].home }}/{{ item.1 }}"
-      loop: "{{ ethereum_missing | product(['node.json', 'genesis.json']) | list }}"
-      # Every further file of an unreachable host would wait for the connection again.
-      loop_control:
-        break_when: ethereum_missing_files is unreachable
-      delegate_to: "{{ item.0 }}"
+        path: "{{ ethereum_inventory[item].home }}/node.json"
+      loop: "{{ ethereum_missing }}"
+      delegate_to: "{{ item }}"
       run_once: true
       ignore_unreachable: true
       failed_when: false
@@ -33,17 +30,29 @@
           node needs. Run the playbook on all hosts when they are reachable
         quiet: true
       vars:
-        ethereum_unread: "{{ ethereum_missing_files.results | rejectattr('content', 'defined') | map(attribute='item.0') | unique | list }}"
+        ethereum_unread: "{{ ethereum_missing_files.results | rejectattr('content', 'defined') | map(attribute='item') | list }}"
+
+    - name: Read the genesis of the other nodes
+      genesis:
+        path: "{{ ethereum_inventory[item].home }}/genesis.json"
+        data: "{{ ethereum_inventory[item].home }}/{{ ethereum_block_store }}"
+        state: own
+        part: {}
+      loop: "{{ ethereum_missing }}"
+      delegate_to: "{{ item }}"
+      run_once: true
+      register: ethereum_missing_genesis
 
     - name: Record the identity and genesis of the other nodes
       set_fact:
         ethereum_node: "{{ ethereum_identity }}"
         ethereum_enode: enode://{{ ethereum_identity.id }}@{{ ethereum_inventory[item].address }}:{{ ethereum_inventory[item].port }}
-        ethereum_genesis: {content: "{{ ethereum_contents[1] }}"}
+        ethereum_genesis: "{{ ethereum_missing_genesis.results[ethereum_index] }}"
       vars:
-        ethereum_contents: "{{ ethereum_missing_files.results | selectattr('item.0', 'equalto', item) | map(attribute='content') | list }}"
-        ethereum_identity: "{{ ethereum_contents[0] | b64decode | from_json }}"
+        ethereum_identity: "{{ ethereum_missing_files.results[ethereum_index].content | b64decode | from_json }}"
       loop: "{{ ethereum_missing }}"
+      loop_control:
+        index_var: ethereum_index
       delegate_to: "{{ item }}"
       delegate_facts: true
       run_once: true

@@ -4,6 +4,14 @@
     fail_msg: set ethereum_client to an archive on the controller; README.md explains how to build it
     quiet: true
 
+- name: Read the existing genesis
+  genesis:
+    path: "{{ ethereum_home }}/genesis.json"
+    data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
+    state: own
+    part: {}
+  register: ethereum_genesis
+
 - name: List the nodes that are not in this run
   set_fact:
     ethereum_missing: "{{ ethereum_members | reject('in', ansible_play_hosts) | list }}"
@@ -100,17 +108,6 @@
     path: "{{ ethereum_home }}/node.json"
   register: ethereum_known
 
-- name: Check for an existing genesis
-  stat:
-    path: "{{ ethereum_home }}/genesis.json"
-  register: ethereum_genesis_file
-
-- name: Read the existing genesis
-  slurp:
-    path: "{{ ethereum_home }}/genesis.json"
-  register: ethereum_genesis
-  when: ethereum_genesis_file.stat.exists
-
 - name: Record the node's identity and enode
   set_fact:
     ethereum_node: "{{ ethereum_known.content | b64decode | from_json }}"
@@ -119,8 +116,6 @@
 - name: Record the node's genesis entries
   set_fact:
     ethereum_sealer: "{{ ethereum_node.address[2:] if ethereum_signer | bool else '' }}"
-    ethereum_part:
-      alloc: "{{ ethereum_alloc | combine({ethereum_node.address: {'balance': ethereum_balance}}) }}"
 
 - name: Check that no node has failed
   assert:
@@ -128,12 +123,13 @@
     fail_msg: "{{ ethereum_failed | join(', ') }} failed, and the genesis and the peer list need every node. Fix the failure and apply again"
     quiet: true
 
-- name: Merge the genesis out of what all nodes put in
+- name: Describe the node's part of a new genesis
   genesis:
     path: "{{ ethereum_home }}/genesis.json"
-    parts: "{{ ethereum_nodes | map(attribute='ethereum_part') | list }}"
-    merge: [alloc]
-    set:
+    data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
+    state: own
+    part:
+      alloc: "{{ ethereum_alloc | combine({ethereum_node.address: {'balance': ethereum_balance}}) }}"
       config: "{{ ethereum_config }}"
       extraData: "0x{{ '00' * 32 }}{{ ethereum_signers | join }}{{ '00' * 65 }}"
       gasLimit: "{{ ethereum_gas_limit }}"
@@ -146,15 +142,17 @@
       number: "0x0"
       gasUsed: "0x0"
       timestamp: "0x5f5e1000"
-    mode: "0644"
-  when: ethereum_kept | length == 0
+  register: ethereum_part
+  when: not ethereum_has_started
 
-- name: Write the genesis that the chain began with
-  copy:
-    content: "{{ ethereum_kept }}"
-    dest: "{{ ethereum_home }}/genesis.json"
+- name: Merge the genesis out of what all nodes put in
+  genesis:
+    path: "{{ ethereum_home }}/genesis.json"
+    data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
+    parts: >-
+      {{ ethereum_nodes | map(attribute='ethereum_genesis' if ethereum_has_started else 'ethereum_part', default=none) | list }}
+    merge: [alloc]
     mode: "0644"
-  when: ethereum_kept | length > 0
 
 - name: Read the signers from the genesis
   slurp:

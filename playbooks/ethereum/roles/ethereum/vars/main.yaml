@@ -25,18 +25,15 @@ ethereum_inventory: >-
   {{ nodes }}
 ethereum_nodes: "{{ groups['ethereum'] | map('extract', hostvars) | selectattr('ethereum_node', 'defined') | list }}"
 ethereum_peers: "{{ ethereum_nodes | map(attribute='ethereum_enode') | reject('equalto', ethereum_enode) | list }}"
-# The genesis of the existing chain, if any.
-ethereum_kept: >-
-  {%- set kept = groups['ethereum'] | map('extract', hostvars) | selectattr('ethereum_genesis', 'defined') | map(attribute='ethereum_genesis')
-    | selectattr('content', 'defined') | map(attribute='content') | list -%}
-  {{ kept | first | b64decode if kept else '' }}
+ethereum_block_store: data/{{ ethereum_chain }}/chain
+ethereum_has_started: "{{ ethereum_members | map('extract', hostvars) | map(attribute='ethereum_genesis.has_data', default=false) | list is any }}"
 # The accounts listed in `extraData` are the signers.
 ethereum_sealers: "{{ (ethereum_began.content | b64decode | from_json).extraData }}"
 ethereum_seals: "{{ ethereum_node.address[2:] in ethereum_sealers }}"
 # `extraData` holds 97 bytes plus 20 bytes for each signer's address.
 ethereum_sealers_count: "{{ (ethereum_sealers[2:] | length / 2 - 97) / 20 }}"
 # Clique's signers, in the order of their addresses.
-ethereum_signers: "{{ ethereum_nodes | map(attribute='ethereum_sealer') | select | sort }}"
+ethereum_signers: "{{ ethereum_nodes | map(attribute='ethereum_sealer', default='') | select | sort }}"
 ethereum_config:
   chainId: "{{ ethereum_chain_id | int }}"
   homesteadBlock: 0

@@ -5,6 +5,17 @@ loom_state: present
 loom_binary: ""
 loom_url: "{{ 'https://private.delegatecall.com/loom/linux/' ~ loom_build ~ '/loom' if loom_build is defined and not loom_binary else '' }}"
 loom_checksum: ""
+# The version that `loom version` must print, if any.
+loom_binary_version: ""
+
+# Restart a validator even if the chain makes no blocks until it is back.
+loom_allow_pause: false
+
+# The directory on the controller for backups of the nodes' keys, and the password that encrypts them.
+loom_backup_directory: "{{ inventory_dir }}/loom-keys"
+loom_backup_password: ""
+# The hosts that get their keys from a backup. Their previous machines must never run again.
+loom_restore: []
 
 # The binary's path, the service user and the node directory. `user` and `working_directory` are common names, so they apply only in
 # an inventory for loomnetwork/loom-playbooks, which sets `loom_build`.

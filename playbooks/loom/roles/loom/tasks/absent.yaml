@@ -7,7 +7,7 @@
 - name: Stop the process
   command: "{{ loom_home | quote }}/node stop"
   args:
-    removes: "{{ loom_home }}/loom.pid"
+    removes: "{{ loom_home }}/node"
   when: loom_local | bool
 
 - name: Close the ports

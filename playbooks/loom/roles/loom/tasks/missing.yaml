@@ -1,15 +1,9 @@
-# Reads the id and the validator of each node that is excluded by --limit, unreachable or failed. Changes nothing.
+# Reads the identity and the chain of each node that is excluded by --limit, unreachable or failed. Changes nothing.
 - name: Inspect the other nodes, or stop all hosts
   any_errors_fatal: true
+  vars:
+    loom_readable: "{{ loom_missing_ids.results | selectattr('content', 'defined') | list }}"
   block:
-    - name: Check that the node is already a member
-      assert:
-        that: loom_nodekey_file.stat.exists
-        fail_msg: >-
-          {{ inventory_hostname }} has no keys yet, and a new validator changes the genesis of every node. Run the playbook on all
-          hosts, including {{ loom_missing | join(', ') }}
-        quiet: true
-
     # If this host's own values differ from the inventory, a play or role variable overrides them, and would override the others too.
     - name: Check that the inventory describes the nodes
       assert:
@@ -19,37 +13,53 @@
 
     - name: Read the ids and validators of the other nodes
       slurp:
-        path: "{{ loom_inventory[item.0].home }}/{{ item.1 }}"
-      loop: >-
-        {{ loom_missing | product(['nodekey', 'chaindata/config/genesis.json.own', 'genesis.json.own', 'chaindata/config/genesis.json']) | list }}
-      # Every further file of an unreachable host would wait for the connection again.
-      loop_control:
-        break_when: loom_missing_files is unreachable
-      delegate_to: "{{ item.0 }}"
+        path: "{{ loom_inventory[item].home }}/nodekey"
+      loop: "{{ loom_missing }}"
+      delegate_to: "{{ item }}"
       run_once: true
       ignore_unreachable: true
       failed_when: false
-      register: loom_missing_files
+      register: loom_missing_ids
 
-    - name: Check that every node was read
-      assert:
-        that: loom_unread | length == 0
-        fail_msg: >-
-          cannot read the id and validator of {{ loom_unread | join(', ') }} (unreachable, or not set up yet), which every other node
-          needs. Run the playbook on all hosts when they are reachable
-        quiet: true
-      vars:
-        loom_unread: "{{ loom_missing_files.results | rejectattr('content', 'defined') | map(attribute='item.0') | unique | list }}"
+    - name: Read the genesis of the other nodes
+      genesis:
+        path: "{{ loom_inventory[item.0].home }}/{{ item.1 }}"
+        data: "{{ loom_inventory[item.0].home }}/{{ loom_block_store }}"
+        state: own
+        part: {}
+      loop: "{{ loom_readable | map(attribute='item') | product(loom_genesis_paths) | list }}"
+      delegate_to: "{{ item.0 }}"
+      run_once: true
+      register: loom_missing_genesis
 
     - name: Record the ids and validators of the other nodes
       set_fact:
-        loom_peer: tcp://{{ loom_contents[0] | trim }}@{{ loom_inventory[item].endpoint }}
-        loom_chain: {own: "{{ loom_contents[1] | from_json }}"}
-        loom_contracts: {own: "{{ loom_contents[2] | from_json }}"}
-        loom_listed_validators: "{{ (loom_contents[3] | from_json).validators | map(attribute='pub_key.value') | sort }}"
+        loom_peer: tcp://{{ loom_id }}@{{ loom_inventory[item].endpoint }}
+        loom_node:
+          host: "{{ item }}"
+          id: "{{ loom_id }}"
+          validator: ""
+          chain: "{{ loom_missing_genesis.results[2 * loom_index] }}"
+          contracts: "{{ loom_missing_genesis.results[2 * loom_index + 1] }}"
       vars:
-        loom_contents: "{{ loom_missing_files.results | selectattr('item.0', 'equalto', item) | map(attribute='content') | map('b64decode') | list }}"
-      loop: "{{ loom_missing }}"
+        loom_id: "{{ loom_readable[loom_index].content | b64decode | trim }}"
+      loop: "{{ loom_readable | map(attribute='item') | list }}"
+      loop_control:
+        index_var: loom_index
       delegate_to: "{{ item }}"
       delegate_facts: true
       run_once: true
+
+    - name: Check that the chain has started
+      assert:
+        that: loom_holders | length > 0
+        fail_msg: >-
+          no reachable node has blocks, and a new chain needs every node. Run the playbook on all hosts, including
+          {{ loom_missing | join(', ') }}
+        quiet: true
+
+    - name: Read the node's current peers
+      slurp:
+        path: "{{ loom_home ~ '/node' if loom_local | bool else '/etc/systemd/system/loom.service' }}"
+      register: loom_launcher
+      failed_when: false

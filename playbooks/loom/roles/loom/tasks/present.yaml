@@ -10,6 +10,9 @@
     path: "{{ loom_home }}/nodekey"
   register: loom_nodekey_file
 
+- name: Protect an existing chain
+  import_tasks: existing.yaml
+
 - name: List the nodes that are not in this run
   set_fact:
     loom_missing: "{{ loom_nodes | reject('in', ansible_play_hosts) | list }}"
@@ -18,8 +21,26 @@
   include_tasks: missing.yaml
   when: loom_missing | length > 0
 
-- name: Protect an existing chain
-  import_tasks: existing.yaml
+- name: Identify the validators
+  include_tasks: validators.yaml
+  when: loom_holders | length > 0
+
+- name: Check that the keys can be restored
+  include_tasks: restore_checks.yaml
+  when: loom_restored_hosts | length > 0
+
+# Two nodes with one key sign conflicting votes.
+- name: Check that no two hosts have one validator key
+  assert:
+    that: loom_twins | length == 1
+    fail_msg: >-
+      {{ loom_twins | join(' and ') }} would run the same validator key. Remove all but one of them with
+      `-e loom_state=absent --limit HOST`
+    quiet: true
+  vars:
+    loom_twins: "{{ loom_records | select | selectattr('validator', 'equalto', loom_node.validator) | map(attribute='host') | list }}"
+  any_errors_fatal: true
+  when: loom_node.validator | length > 0
 
 - name: Create the node's user
   user:
@@ -45,6 +66,8 @@
     src: "{{ loom_binary | default(omit, true) }}"
     url: "{{ loom_url | default(omit, true) }}"
     checksum: "{{ loom_checksum | default(omit, true) }}"
+    version: "{{ loom_binary_version | default(omit, true) }}"
+    version_command: [version]
   register: loom_installed
 
 # `loom init` reads DPOSVersion to choose the contracts of the genesis.
@@ -77,6 +100,11 @@
   args:
     chdir: "{{ loom_home }}"
     creates: "{{ loom_home }}/genesis.json"
+  when: not loom_node.chain.has_data
+
+- name: Restore the node's keys
+  include_tasks: restore.yaml
+  when: loom_node.is_restored | default(false)
 
 - name: Save the node's peer ID
   shell: "{{ loom_as_user }}{{ loom_path | quote }} nodekey > nodekey.new && mv nodekey.new nodekey"
@@ -91,7 +119,9 @@
 
 - name: Record the node's peer URL
   set_fact:
-    loom_peer: tcp://{{ loom_nodekey.content | b64decode | trim }}@{{ loom_address }}:{{ loom_p2p_port }}
+    loom_peer: tcp://{{ loom_id }}@{{ loom_address }}:{{ loom_p2p_port }}
+  vars:
+    loom_id: "{{ loom_node.id if loom_node.is_restored | default(false) else loom_nodekey.content | b64decode | trim }}"
 
 - name: Read this node's entries in the chain's genesis
   genesis:
@@ -114,45 +144,48 @@
 - name: Check that no node has failed
   assert:
     that: loom_failed | length == 0
-    fail_msg: "{{ loom_failed | join(', ') }} failed, and the genesis needs the validator of every node. Fix the failure and apply again"
+    fail_msg: "{{ loom_failed | join(', ') }} failed, and the other nodes need its ID. Fix the failure, or exclude the host with --limit"
     quiet: true
 
-# This also catches a node whose keys were replaced by hand.
-- name: Check that the chain keeps its validators
-  assert:
-    that: loom_validators | sort == loom_own_validators
-    fail_msg: "the validators in the genesis of {{ inventory_hostname }} are not those of the hosts. {{ loom_genesis_advice }}"
-    quiet: true
+- name: Check the validators of a new chain
+  when: loom_holders | length == 0 and loom_genesis_file.stat.exists
   any_errors_fatal: true
-  when: loom_validators is defined and loom_blocks.stat.exists
+  vars:
+    loom_own_keys: "{{ loom_chain.own.validators | map(attribute='pub_key.value') | list }}"
+  block:
+    - name: Look for the key of the node's own validator
+      find:
+        paths: "{{ loom_home }}/chaindata/config"
+        patterns: "{{ loom_validator_files }}"
+        contains: .*{{ loom_own_keys[0] | regex_escape }}
+      register: loom_own_key_search
 
-# A saved copy that was taken from a merged genesis keeps validators that their nodes have since replaced.
-- name: Check that every validator belongs to a node
-  assert:
-    that:
-      - loom_own_validators | length <= loom_nodes | length
-      - loom_own_contract_validators | length <= loom_nodes | length
-    fail_msg: >-
-      the nodes contribute more validators than there are nodes. In genesis.json.own and chaindata/config/genesis.json.own of every
-      node, keep only that node's validator
-    quiet: true
-  any_errors_fatal: true
+    # A saved copy may have been taken from a merged genesis, or before the node's key was replaced by hand.
+    - name: Check that every validator belongs to a node
+      assert:
+        that:
+          - loom_own_keys | length == 1 and loom_own_key_search.matched > 0
+          - loom_contracts.own.contracts | selectattr('init.validators', 'defined') | map(attribute='init.validators') | flatten
+            | map(attribute='pubKey') | difference(loom_own_keys) | length == 0
+        fail_msg: >-
+          a new chain would get a validator that {{ inventory_hostname }} does not have. In its genesis.json.own and
+          chaindata/config/genesis.json.own, list only the key of priv_validator.json
+        quiet: true
 
-# The saved copies of a node outside the run are out of date if that node was initialised again.
-- name: Check that the nodes outside the run have the same validators
-  assert:
-    that: loom_missing | map('extract', hostvars, 'loom_listed_validators') | reject('equalto', loom_own_validators) | list | length == 0
-    fail_msg: >-
-      the validators have changed, for example by `loom init --force`, which changes the genesis of every node. Run the playbook on
-      all hosts, including {{ loom_missing | join(', ') }}
-    quiet: true
-  any_errors_fatal: true
-  when: loom_missing | length > 0
+    - name: Check that no other founder has the node's validator
+      assert:
+        that: loom_own_keys[0] not in loom_others | map('extract', hostvars, ['loom_chain', 'own', 'validators', 0, 'pub_key', 'value'])
+        fail_msg: "{{ inventory_hostname }} and another host would run the same validator key. Run `loom init --force` on one of them"
+        quiet: true
 
+# The records of a started chain precede any `loom init`, so a plan can show that a new node changes no other genesis.
 - name: Merge the chain's genesis of all nodes (different validators start a new chain)
   genesis:
     path: "{{ loom_home }}/chaindata/config/genesis.json"
-    parts: "{{ loom_nodes | map('extract', hostvars, ['loom_chain', 'own']) | list }}"
+    data: "{{ loom_home }}/{{ loom_block_store }}"
+    parts: >-
+      {{ loom_records | map(attribute='chain', default=none) | list if loom_holders
+         else loom_nodes | map('extract', hostvars, 'loom_chain') | map('combine', {'has_data': false}) | list }}
     key: pub_key.value
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
@@ -162,7 +195,10 @@
 - name: Merge the contracts' genesis of all nodes
   genesis:
     path: "{{ loom_home }}/genesis.json"
-    parts: "{{ loom_nodes | map('extract', hostvars, ['loom_contracts', 'own']) | list }}"
+    data: "{{ loom_home }}/{{ loom_block_store }}"
+    parts: >-
+      {{ loom_records | map(attribute='contracts', default=none) | list if loom_holders
+         else loom_nodes | map('extract', hostvars, 'loom_contracts') | map('combine', {'has_data': false}) | list }}
     merge: [contracts.*.init.validators]
     key: pubKey
     owner: "{{ loom_owner }}"

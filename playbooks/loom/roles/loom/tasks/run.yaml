@@ -29,14 +29,14 @@
       - "{{ loom_home }}/chaindata/config/config.toml"
   check_mode: true
   register: loom_risky_restart
-  when: not loom_local | bool and not loom_network_changed and loom_is_last_needed
+  when: not loom_local | bool and not loom_allow_pause | bool and not loom_network_changed and loom_is_last_needed
 
 - name: Check that the chain survives the restart
   assert:
     that: loom_risky_restart is not changed
     fail_msg: >-
       {{ inventory_hostname }} needs a restart, which would halt the chain because another node is down or disconnected. Repair that
-      node first, with `--limit`. To accept the halt, stop the service on {{ inventory_hostname }} and apply again
+      node first, with `--limit`. To accept a pause during each restart, add `-e loom_allow_pause=true`
     quiet: true
 
 - name: Run the node under systemd
@@ -62,3 +62,13 @@
   retries: "{{ loom_timeout }}"
   delay: 1
   when: not loom_network_changed
+
+# A validator does not vote while it fetches blocks, so the next one must not stop yet.
+- name: Wait until the validator has caught up
+  uri:
+    url: http://127.0.0.1:{{ loom_rpc_port }}/status
+  register: loom_sync
+  until: not loom_sync.json.result.sync_info.catching_up | default(false) and loom_sync.status == 200
+  retries: "{{ loom_timeout }}"
+  delay: 1
+  when: not loom_network_changed and loom_before.json.result.peers | default([]) | length > 0 and loom_node.validator in loom_validators

@@ -5,29 +5,49 @@ loom_ports: "{{ ([loom_query_port] if loom_query_port | int else []) + loom_comm
 # `user` and `working_directory` are usually the login account and its home, which the playbook must not modify or remove.
 loom_shared_user: "{{ loom_build is defined and loom_user == user | default('') }}"
 loom_shared_home: "{{ loom_build is defined and loom_home == working_directory | default('') }}"
-loom_files: [chaindata, app.db, evm.db, receipts_db, genesis.json, genesis.json.own, genesis.json.own.merged, loom.yml, nodekey, node, loom.log]
-loom_genesis_advice: >-
-  Nodes that have blocks keep the genesis that they started with, so a new genesis would split the cluster into two chains. To keep the
-  chain, restore the group's hosts and their keys. To start a new chain and DELETE ALL BLOCKS AND STATE, stop the service and run
-  `loom reset` in {{ loom_home }} on every node, then apply again
+loom_files:
+  [chaindata, app.db, evm.db, receipts_db, genesis.json, genesis.json.own, genesis.json.own.merged, loom.yml, nodekey, node, running, loom.log]
+# Paths in a node's directory.
+loom_block_store: chaindata/data/blockstore.db
+loom_genesis_paths: [chaindata/config/genesis.json, genesis.json]
+loom_key_paths: [chaindata/config/node_key.json, chaindata/config/priv_validator.json]
+# The second name is that of Tendermint 0.28 and later.
+loom_validator_files: [priv_validator.json, priv_validator_key.json]
 # A node's keys and files are owned by its user from creation.
 loom_as_user: "{{ '' if loom_local | bool else 'runuser -u ' ~ loom_user ~ ' -- ' }}"
 loom_owner: "{{ omit if loom_local | bool else loom_user }}"
 loom_others: "{{ loom_nodes | reject('equalto', inventory_hostname) | list }}"
-loom_peers: "{{ loom_others | map('extract', hostvars, 'loom_peer') | join(',') }}"
-loom_run: "run{{ ' ' ~ (loom_peers_option ~ ' ' ~ loom_peers) | trim if loom_others else '' }}"
+# A node that cannot be read keeps its previous URL, so that losing it restarts no other node.
+loom_peers: >-
+  {%- set peers = [] -%}
+  {%- for host in loom_others -%}
+  {%- if host in loom_unread -%}
+  {%- set pattern = 'tcp://[0-9a-f]+@' ~ loom_inventory[host].endpoint | regex_escape ~ '(?![0-9])' -%}
+  {%- set _ = peers.extend(loom_launcher.content | default('') | b64decode | regex_findall(pattern)) -%}
+  {%- else -%}
+  {%- set _ = peers.append(hostvars[host].loom_peer) -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ peers | join(',') }}
+loom_run: "run{{ ' ' ~ (loom_peers_option ~ ' ' ~ loom_peers) | trim if loom_others | difference(loom_unread) or loom_peers else '' }}"
 loom_network_changed: "{{ loom_chain_genesis is changed or loom_contracts_genesis is changed or loom_peer_port is changed }}"
-# True if a node is missing, and the chain has more than two thirds of its validators only with this one.
+# What the run found on each node before it changed anything, and the nodes outside the run that have no such record.
+loom_records: "{{ loom_nodes | map('extract', hostvars) | map(attribute='loom_node', default={}) | list }}"
+loom_unread: "{{ loom_missing | reject('in', loom_records | select | map(attribute='host') | list) | list }}"
+loom_holders: "{{ loom_records | select | selectattr('chain.has_data') | list }}"
+loom_agreed_genesis: "{{ loom_holders | map(attribute='chain.agreed_text') | select | first | default('{}') | from_json }}"
+loom_validators: "{{ loom_agreed_genesis.validators | default([]) | map(attribute='pub_key.value') | list }}"
+# True if a validator is missing, and the chain may have more than two thirds of them only with this node. A peer that the run has not
+# read may or may not be a validator.
 loom_is_last_needed: >-
-  {{ loom_before.json.result.peers | default([]) | length == loom_nodes | length * 2 // 3 and loom_nodes | length > 3 }}
-loom_new_nodes: >-
-  {{ ansible_play_hosts | map('extract', hostvars) | rejectattr('loom_genesis_file.stat.exists') | map(attribute='inventory_hostname') | list }}
-# The validators that the nodes have now, according to their own genesis files.
-loom_own_validators: >-
-  {{ loom_nodes | map('extract', hostvars, ['loom_chain', 'own', 'validators']) | flatten | map(attribute='pub_key.value') | unique | sort }}
-loom_own_contract_validators: >-
-  {{ loom_nodes | map('extract', hostvars, ['loom_contracts', 'own', 'contracts']) | flatten | selectattr('init.validators', 'defined')
-     | map(attribute='init.validators') | flatten | map(attribute='pubKey') | unique | list }}
+  {%- set peers = loom_before.json.result.peers | default([]) | map(attribute='node_info.id') | list -%}
+  {%- set keys = loom_records | select | selectattr('id', 'in', peers) | map(attribute='validator') | list -%}
+  {%- set voters = keys | intersect(loom_validators) | length -%}
+  {{ loom_validators | length > 3 and loom_node.validator in loom_validators
+     and voters <= loom_validators | length * 2 // 3 <= voters + peers | length - keys | length }}
+loom_restored_hosts: "{{ loom_restore.split(',') | map('trim') | select | list if loom_restore is string else loom_restore }}"
+loom_backup_path: "{{ loom_backup_directory }}/{{ inventory_hostname }}.json"
+loom_backup: "{{ lookup('file', loom_backup_path) | from_json }}"
 # Nodes that dropped out of the run after it started.
 loom_failed: "{{ loom_nodes | reject('in', ansible_play_hosts + loom_missing) | list }}"
 # Each node's settings according to the inventory. `hostvars` has no role defaults, so they are repeated here.

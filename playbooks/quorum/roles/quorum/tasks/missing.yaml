@@ -37,11 +37,22 @@
     - name: Read the files of the other members
       slurp:
         path: "{{ quorum_inventory[item.0].home }}/{{ item.1 }}"
-      loop: "{{ quorum_missing_members | product(['raft-id', 'genesis.json', 'data/static-nodes.json']) | list }}"
+      loop: "{{ quorum_missing_members | product(['raft-id', 'data/static-nodes.json']) | list }}"
       delegate_to: "{{ item.0 }}"
       run_once: true
       failed_when: false
       register: quorum_missing_files
+
+    - name: Read the genesis of the other members
+      genesis:
+        path: "{{ quorum_inventory[item].home }}/genesis.json"
+        data: "{{ quorum_inventory[item].home }}/data/geth/chaindata"
+        state: own
+        part: "{{ quorum_genesis.own_text }}"
+      loop: "{{ quorum_missing_members }}"
+      delegate_to: "{{ item }}"
+      run_once: true
+      register: quorum_missing_genesis
 
     - name: Request the member list from the other members
       uri:
@@ -62,8 +73,8 @@
       set_fact:
         quorum_started: {stat: {exists: true}}
         quorum_joined: {stat: {exists: "{{ quorum_files[0].content is defined }}"}}
-        quorum_genesis_file: {content: "{{ quorum_files[1].content | default('') }}"}
-        quorum_list_file: {content: "{{ quorum_files[2].content | default('') }}"}
+        quorum_genesis: "{{ quorum_missing_genesis.results | selectattr('item', 'equalto', item) | first }}"
+        quorum_list_file: {content: "{{ quorum_files[1].content | default('') }}"}
         quorum_members: {json: "{{ (quorum_missing_answers.results | selectattr('item', 'equalto', item) | first).json | default({}) }}"}
       vars:
         quorum_files: "{{ quorum_missing_files.results | selectattr('item.0', 'equalto', item) | list }}"
@@ -88,15 +99,15 @@
         quiet: true
       when: quorum_state == 'present' and quorum_joins
 
-    # The majority decides which version of these files is right, and an unreachable node could change the majority.
+    # The majority decides which version of the list is right, and an unreachable node could change the majority. The `genesis` module
+    # compares the genesis later.
     - name: Check that the members agree on the genesis and the node list
       assert:
         that:
-          - quorum_inspected | map(attribute='quorum_genesis_file.content', default='') | select | unique | list | length == 1
           - quorum_inspected | rejectattr('quorum_joined.stat.exists') | map(attribute='quorum_list_file.content', default='')
             | select | unique | list | length <= 1
         fail_msg: >-
-          genesis.json or static-nodes.json is lost or differs between members, and {{ quorum_uninspected | join(', ') }} cannot be
+          static-nodes.json differs between members, and {{ quorum_uninspected | join(', ') }} cannot be
           inspected. Apply again when all hosts are reachable
         quiet: true
       vars:

@@ -46,11 +46,12 @@
       is_joining: "{{ quorum_unfinished.stat.exists }}"
 
 - name: Read the node's genesis
-  slurp:
+  genesis:
     path: "{{ quorum_home }}/genesis.json"
-  register: quorum_genesis_file
-  when: quorum_started.stat.exists
-  failed_when: false
+    data: "{{ quorum_data }}/geth/chaindata"
+    state: own
+    part: "{{ lookup('template', 'genesis.json.j2') }}"
+  register: quorum_genesis
 
 - name: Read the initial node list
   slurp:

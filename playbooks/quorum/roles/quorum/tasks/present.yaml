@@ -15,6 +15,16 @@
     mode: "0750"
   loop: ["{{ quorum_home }}", "{{ quorum_data }}"]
 
+- name: Write the chain's original genesis
+  genesis:
+    path: "{{ quorum_home }}/genesis.json"
+    data: "{{ quorum_data }}/geth/chaindata"
+    parts: "{{ groups['quorum'] | map('extract', hostvars) | map(attribute='quorum_genesis', default=none) | list }}"
+    merge: []
+    owner: "{{ quorum_user }}"
+    group: "{{ quorum_user }}"
+    mode: "0644"
+
 - name: Install the programs
   binary:
     path: "{{ item.path }}"
@@ -53,14 +63,6 @@
     fail_msg: not all of the {{ quorum_expected }} nodes expected have registered; a cluster would start without the others
     quiet: true
   when: quorum_old | length == 0
-
-- name: Write the chain's original genesis
-  copy:
-    content: "{{ quorum_kept_genesis or lookup('template', 'genesis.json.j2') }}"
-    dest: "{{ quorum_home }}/genesis.json"
-    owner: "{{ quorum_user }}"
-    group: "{{ quorum_user }}"
-    mode: "0644"
 
 - name: Create the genesis block
   command:

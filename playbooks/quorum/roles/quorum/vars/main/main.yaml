@@ -62,21 +62,13 @@ quorum_learns: >-
      quorum_cluster | selectattr('raftId', 'equalto', quorum_own_id) | map(attribute='role', default='') | list == ['learner'] }}
 quorum_own_id: "{{ quorum_raft_id.content | default('') | b64decode | trim | int }}"
 # The version that most nodes have is treated as the cluster's original.
-quorum_kept_genesis: "{{ quorum_most.genesis }}"
-quorum_kept_list: "{{ quorum_most.list }}"
-quorum_most: >-
-  {%- set most = {'genesis': '', 'list': ''} -%}
-  {%- for file in most.keys() | list -%}
-  {%- set all = [] -%}
-  {%- for host in quorum_old if file == 'genesis' or not hostvars[host].quorum_joined.stat.exists -%}
-  {{ all.append((hostvars[host]['quorum_' ~ file ~ '_file'].content | default('')) | b64decode) }}
-  {%- endfor -%}
-  {%- set count = namespace(best=0) -%}
-  {%- for text in all | unique if text -%}
-  {%- if all | select('equalto', text) | list | length > count.best -%}
-  {%- set count.best = all | select('equalto', text) | list | length -%}
-  {%- set _ = most.update({file: text}) -%}
+quorum_kept_list: >-
+  {%- set all = quorum_old | map('extract', hostvars) | rejectattr('quorum_joined.stat.exists')
+                | map(attribute='quorum_list_file.content', default='') | select | list -%}
+  {%- set most = namespace(content='') -%}
+  {%- for content in all -%}
+  {%- if all.count(content) > all.count(most.content) -%}
+  {%- set most.content = content -%}
   {%- endif -%}
   {%- endfor -%}
-  {%- endfor -%}
-  {{ most }}
+  {{ most.content | b64decode }}

@@ -1,5 +1,5 @@
 //! A stand-in for Loom's `loom` program. It has the same commands, files and ports, with real keys
-//! and connections, but it only counts blocks. It imitates a build of 2018, or with [`stand_ins::release`] the
+//! and connections, but its blocks are only numbers. It imitates a build of 2018, or with [`crate::release`] the
 //! release `2021`.
 //!
 //! In addition, `GET /status` on any HTTP port reports what tests need: the peers that this node
@@ -7,6 +7,7 @@
 
 mod chain;
 mod config;
+mod genesis;
 mod home;
 mod http;
 mod key;
@@ -19,7 +20,7 @@ use std::process::ExitCode;
 
 /// A fatal error.
 #[derive(Debug, thiserror::Error)]
-enum Error {
+pub(crate) enum Error {
     #[error("{path}: {cause}")]
     Io { path: PathBuf, cause: std::io::Error },
     #[error("{path}: {cause}")]
@@ -54,12 +55,14 @@ struct Cli {
 enum Command {
     /// Generate this node's keys and both genesis files
     Init {
-        /// Overwrite existing keys and genesis files
+        /// Delete the blocks, and overwrite existing keys and genesis files
         #[arg(short, long)]
         force: bool,
     },
     /// Print this node's peer ID
     Nodekey,
+    /// Delete the blocks, but keep the keys and genesis files
+    Reset,
     /// Run the node
     Run {
         /// Peers to stay connected to, as `tcp://ID@HOST:PORT` (comma-separated)
@@ -73,9 +76,9 @@ enum Command {
     Version,
 }
 
-fn run(command: Command) -> Result<(), Error> {
+fn run(command: Command, version: &'static str) -> Result<(), Error> {
     let home = Path::new(".");
-    let is_recent = stand_ins::release::imitates("2021")
+    let is_recent = crate::release::imitates("2021")
         .map_err(|cause| Error::Io { path: "/proc/self/exe".into(), cause })?;
     let build = if is_recent { Build::Of2021 } else { Build::Of2018 };
     match command {
@@ -87,19 +90,21 @@ fn run(command: Command) -> Result<(), Error> {
             println!("{}", home::node_key(home)?.id());
             Ok(())
         }
+        Command::Reset => home::reset(home),
         Command::Run { persistent_peers, peers } => {
             let positional = if is_recent { Vec::new() } else { peers };
-            peers::run(home, build, &[persistent_peers, positional].concat())
+            peers::run(home, build, version, &[persistent_peers, positional].concat())
         }
         Command::Version => {
-            println!("{}", env!("CARGO_PKG_VERSION"));
+            println!("{version}");
             Ok(())
         }
     }
 }
 
-fn main() -> ExitCode {
-    match run(Cli::parse().command) {
+/// Runs the command line as the program of this `version`.
+pub fn main(version: &'static str) -> ExitCode {
+    match run(Cli::parse().command, version) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("Error: {error}");

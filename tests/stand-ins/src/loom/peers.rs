@@ -1,16 +1,17 @@
 //! A running node: it listens, dials every peer, and stays connected to those with the right key
-//! and genesis.
+//! and chain ID. As in Tendermint, a peer with another genesis connects, but shares no blocks.
 
-use crate::chain::Chain;
-use crate::config::{self, Build, address};
-use crate::home::{self, Genesis};
-use crate::key::{Key, verified_signer};
-use crate::{Error, http};
+use super::chain::{BLOCK_INTERVAL, Chain, can_commit};
+use super::config::{self, Build, address};
+use super::genesis::{self, Genesis};
+use super::key::{Key, verified_signer};
+use super::{Error, home, http};
+use crate::links::{Identity, PeerConnections, lock};
 use serde_json::{Value, json};
-use stand_ins::links::{Identity, PeerConnections};
+use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::thread;
 
 /// A peer to stay connected to.
@@ -20,14 +21,42 @@ struct Peer {
     address: String,
 }
 
-/// The node's identity in the handshake: its key, and the genesis that both ends must share.
-pub(crate) struct Validator {
-    key: Key,
+/// A node's keys and its view of the chain.
+pub(crate) struct Member {
+    pub(crate) key: Key,
+    pub(crate) validator: Key,
+    pub(crate) version: &'static str,
     pub(crate) genesis: Genesis,
+    pub(crate) chain: Chain,
+    /// The validator key of each peer that had the same genesis in its last handshake.
+    peer_validators: Mutex<BTreeMap<String, String>>,
+}
+
+impl Member {
+    fn load(directory: &Path, version: &'static str) -> Result<Member, Error> {
+        Ok(Member {
+            key: home::node_key(directory)?,
+            validator: home::validator_key(directory)?,
+            version,
+            genesis: genesis::load(directory)?,
+            chain: Chain::open(directory)?,
+            peer_validators: Mutex::default(),
+        })
+    }
+
+    /// Returns true if this node and the `connected` peers can commit a block.
+    fn has_quorum(&self, connected: &[String]) -> bool {
+        let (own, peers) = (self.validator.public(), lock(&self.peer_validators));
+        let validators = &self.genesis.validators;
+        let present = validators.iter().filter(|(key, _)| {
+            **key == own || connected.iter().any(|id| peers.get(id) == Some(*key))
+        });
+        can_commit(present.map(|(_, power)| power).sum(), validators.values().sum())
+    }
 }
 
 /// The state of a running node.
-pub(crate) type Node = PeerConnections<Validator>;
+pub(crate) type Node = PeerConnections<Member>;
 
 /// `tcp://ID@HOST:PORT`
 fn parse_peer(text: &str) -> Result<Peer, Error> {
@@ -44,17 +73,19 @@ fn listen(address: &str) -> Result<TcpListener, Error> {
 }
 
 /// Runs until killed.
-pub(crate) fn run(directory: &Path, build: Build, peers: &[String]) -> Result<(), Error> {
+pub(crate) fn run(
+    directory: &Path,
+    build: Build,
+    version: &'static str,
+    peers: &[String],
+) -> Result<(), Error> {
     let config = config::read(directory)?;
     let peers = peers
         .iter()
         .filter(|p| !p.is_empty())
         .map(|p| parse_peer(p))
         .collect::<Result<Vec<_>, _>>()?;
-    let node = Arc::new(PeerConnections::new(Validator {
-        key: home::node_key(directory)?,
-        genesis: home::genesis(directory)?,
-    }));
+    let node = Arc::new(PeerConnections::new(Member::load(directory, version)?));
     let p2p = listen(address(&config::peer_url(directory, build)?)?)?;
     let urls = match build {
         Build::Of2018 => {
@@ -67,37 +98,47 @@ pub(crate) fn run(directory: &Path, build: Build, peers: &[String]) -> Result<()
     println!(
         "node {} with {} validators, {} peers",
         node.identity().key.id(),
-        node.identity().genesis.validators,
+        node.identity().genesis.validators.len(),
         peers.len()
     );
     for service in services {
         let node = Arc::clone(&node);
-        thread::spawn(move || http::serve(&service, &node, None));
+        thread::spawn(move || http::serve(&service, &node, false));
     }
-    let chain = Arc::new(Chain::default());
-    let (rpc_node, rpc_chain) = (Arc::clone(&node), Arc::clone(&chain));
-    thread::spawn(move || http::serve(&rpc, &rpc_node, Some(rpc_chain)));
-    let validator = Arc::clone(&node);
-    thread::spawn(move || chain.grow(&validator));
+    let (rpc_node, p2p_node) = (Arc::clone(&node), Arc::clone(&node));
+    thread::spawn(move || http::serve(&rpc, &rpc_node, true));
+    thread::spawn(move || p2p_node.accept(&p2p));
     for peer in peers {
         let node = Arc::clone(&node);
         thread::spawn(move || node.keep_dialing(&peer.address, &peer.id, || true));
     }
-    node.accept(&p2p);
-    Ok(())
+    loop {
+        thread::sleep(BLOCK_INTERVAL);
+        if node.identity().has_quorum(&node.connected()) {
+            node.identity().chain.add_block()?;
+        }
+    }
 }
 
-impl Identity for Validator {
+impl Identity for Member {
     fn proof(&self, challenge: &str) -> Value {
-        json!({"key": self.key.public(), "signature": self.key.sign(challenge.as_bytes()), "genesis": self.genesis.digest})
+        json!({"key": self.key.public(), "signature": self.key.sign(challenge.as_bytes()), "genesis": self.genesis.digest,
+               "network": self.genesis.chain_id, "validator": self.validator.public(), "height": self.chain.height()})
     }
 
     fn check(&self, proof: &Value, challenge: &str) -> Result<String, String> {
         let field = |name: &str| proof[name].as_str().unwrap_or_default();
         let id = verified_signer(field("key"), challenge.as_bytes(), field("signature"))
             .ok_or("its signature is wrong")?;
-        if field("genesis") != self.genesis.digest {
-            return Err(format!("{id} has another genesis"));
+        if field("network") != self.genesis.chain_id {
+            return Err(format!("{id} has another chain ID"));
+        }
+        if field("genesis") == self.genesis.digest {
+            self.chain.catch_up(proof["height"].as_u64().ok_or("it sent no height")?);
+            lock(&self.peer_validators).insert(id.clone(), field("validator").to_owned());
+        } else {
+            println!("rejecting the blocks and votes of {id}, which has another genesis");
+            lock(&self.peer_validators).remove(&id);
         }
         Ok(id)
     }
@@ -105,12 +146,12 @@ impl Identity for Validator {
 
 /// Builds the response for `/status`.
 pub(crate) fn status(node: &Node) -> Value {
-    let Validator { key, genesis } = node.identity();
+    let Member { key, genesis, .. } = node.identity();
     json!({
         "id": key.id(),
         "peers": node.outgoing_peers(),
         "connected": node.connected(),
-        "validators": genesis.validators,
+        "validators": genesis.validators.len(),
         "contract_validators": genesis.contract_validators,
         "genesis": genesis.digest,
     })
@@ -119,12 +160,31 @@ pub(crate) fn status(node: &Node) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use stand_ins::links::dial;
+    use crate::links::dial;
     use std::time::{Duration, Instant};
 
-    fn node(digest: &str) -> Arc<Node> {
-        let genesis = Genesis { validators: 2, contract_validators: 2, digest: digest.into() };
-        Arc::new(PeerConnections::new(Validator { key: Key::generate().unwrap(), genesis }))
+    fn member() -> Member {
+        let directory = tempfile::tempdir().unwrap();
+        home::init(directory.path(), false).unwrap();
+        Member::load(directory.path(), "1").unwrap()
+    }
+
+    fn node(chain_id: &str) -> Arc<Node> {
+        let mut member = member();
+        member.genesis.chain_id = chain_id.into();
+        Arc::new(PeerConnections::new(member))
+    }
+
+    #[test]
+    fn only_a_peer_with_the_same_genesis_shares_blocks_and_votes() {
+        let (founder, mut follower) = (member(), member());
+        founder.chain.add_block().unwrap();
+        follower.genesis.validators = founder.genesis.validators.clone();
+        for expected in [(0, false), (1, true)] {
+            let id = follower.check(&founder.proof("c"), "c").unwrap();
+            assert_eq!((follower.chain.height(), follower.has_quorum(&[id])), expected);
+            follower.genesis = founder.genesis.clone();
+        }
     }
 
     fn id(node: &Node) -> String {
@@ -166,13 +226,13 @@ mod tests {
     }
 
     #[test]
-    fn another_id_or_genesis_is_refused() {
+    fn another_id_or_chain_id_is_refused() {
         let (a, b, c) = (node("g"), node("g"), node("other"));
         let (at_b, at_c) = (serve(&b), serve(&c));
         let wrong_id = a.run_connection(dial(&at_b).unwrap(), Some(&id(&c))).unwrap_err();
         assert_eq!(wrong_id, format!("it is {}, not {}", id(&b), id(&c)));
-        let wrong_genesis = a.run_connection(dial(&at_c).unwrap(), Some(&id(&c))).unwrap_err();
-        assert!(wrong_genesis.ends_with("has another genesis"), "{wrong_genesis}");
+        let wrong_chain = a.run_connection(dial(&at_c).unwrap(), Some(&id(&c))).unwrap_err();
+        assert!(wrong_chain.ends_with("has another chain ID"), "{wrong_chain}");
         assert!(a.connected().is_empty());
     }
 

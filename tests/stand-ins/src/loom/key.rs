@@ -1,10 +1,10 @@
 //! Ed25519 keys in Tendermint's format, and the IDs derived from them.
 
+use crate::links::{hex, random};
 use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
 use ed25519_dalek::{Signature, Signer, SigningKey, Verifier, VerifyingKey};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use stand_ins::links::{hex, random};
 
 /// A key pair.
 #[derive(Clone)]
@@ -14,6 +14,11 @@ pub(crate) struct Key(SigningKey);
 /// hexadecimal.
 fn id_of(public: &[u8; 32]) -> String {
     hex(&Sha256::digest(public)[..20])
+}
+
+/// Returns the validator address of a public key in base64, or `None` if it is not a key.
+pub(crate) fn address_of(public: &str) -> Option<String> {
+    Some(id_of(&BASE64.decode(public).ok()?.try_into().ok()?).to_uppercase())
 }
 
 impl Key {

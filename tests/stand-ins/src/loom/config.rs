@@ -1,7 +1,7 @@
 //! A node's listen addresses, from `loom.yml` and Tendermint's `config.toml`. As in Loom, unknown
 //! keys are ignored.
 
-use crate::Error;
+use super::Error;
 use serde::Deserialize;
 use std::path::Path;
 
