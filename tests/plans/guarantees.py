@@ -25,7 +25,10 @@ from pathlib import Path
 
 from sequences import FAMILIES, LIBRARY_MODULE, SCRIPTS, Sequence, generate
 
-EXIT_PENDING, EXIT_FAILED = 2, 3
+EXIT_PENDING, EXIT_FAILED, EXIT_STALE = 2, 3, 5
+APPLIES = "apply as planned"
+FAILS = "fail with and without a plan"
+STOPS = "stop before an unreviewed removal, because `changed_when: false` hid its target"
 TEST_HOST_DIR = "/srv/guarantees"
 TEST_HOST_TIMEOUT_SECONDS = 24 * 3600
 
@@ -115,8 +118,8 @@ def check_reviewed(plan: str, applied: str, before: dict[str, str], after: dict[
             raise Violation(2, "an unreviewed removal was made", str(removed))
 
 
-def check(site: Site, sequence: Sequence) -> bool:
-    """Raise a `Violation`, or return whether the direct apply succeeds."""
+def check(site: Site, sequence: Sequence) -> str:
+    """Raise a `Violation`, or return the result."""
     site.prepare(sequence)
     direct_code, direct = site.apply_directly()
     expected = site.observe(sequence)
@@ -126,11 +129,16 @@ def check(site: Site, sequence: Sequence) -> bool:
     if site.observe(sequence) != before:
         raise Violation(1, "the plan changed a host", plan)
     if plan_code == EXIT_FAILED == direct_code:
-        return False
+        return FAILS
     if plan_code not in [0, EXIT_PENDING]:
         raise Violation(3, f"the plan exits with {plan_code}", plan)
     apply_code, applied = site.run("apply", "plan.json")
     after = site.observe(sequence)
+    # Guarantee 2 takes precedence over guarantee 3.
+    if apply_code == EXIT_STALE and sequence.hides_a_removal_target() and "build.tmp: expected no change, found to remove" in applied:
+        if not any(name.endswith("/build.tmp") for name in after):
+            raise Violation(2, "a refused removal was made", plan + applied)
+        return STOPS
     if apply_code != direct_code:
         raise Violation(3, f"the saved plan exits with {apply_code}, and a direct apply with {direct_code}", plan + applied)
     if after != expected:
@@ -143,7 +151,7 @@ def check(site: Site, sequence: Sequence) -> bool:
     is_idle = "no changes" in direct or all(variation == "check_mode" for _, variation in sequence.steps)
     if promises_change and is_idle and direct_code == 0 and after == before:
         raise Violation(4, "the plan lists changes, but there is nothing to do", plan)
-    return direct_code == 0
+    return APPLIES if direct_code == 0 else FAILS
 
 
 def shrink(site: Site, sequence: Sequence, violation: Violation) -> tuple[Sequence, Violation]:
@@ -162,7 +170,7 @@ def check_all(site: Site, seeds: range, families: list[str], shrinks: bool) -> i
     for seed in seeds:
         sequence = generate(seed, families)
         try:
-            results["apply as planned" if check(site, sequence) else "fail with and without a plan"] += 1
+            results[check(site, sequence)] += 1
         except Violation as found:
             violations += 1
             results[f"violate {found} ({sequence.family})"] += 1
@@ -196,6 +204,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--engine", type=Path, required=True, help="the program to test")
     parser.add_argument("--seeds", default="0-99", metavar="FIRST-LAST")
+    parser.add_argument("--family", choices=FAMILIES, help="generate only sequences of this family")
     parser.add_argument("--no-shrink", action="store_true", help="report failing sequences without simplifying them")
     parser.add_argument("--system", action="store_true", help="test accounts, services, firewalls, mounts and packages on a new test host")
     parser.add_argument("--hosts-program", type=Path, help="the program that boots it; by default, `hosts` beside `engine`")
@@ -207,7 +216,9 @@ def main() -> int:
     if options.system and not options.inside_test_host:
         return run_on_test_host(engine, options.hosts_program or engine.with_name("hosts"), sys.argv[1:])
     first, last = map(int, options.seeds.split("-"))
-    families = [name for name, family in FAMILIES.items() if family.needs_root == options.system]
+    families = [name for name, family in FAMILIES.items() if family.needs_root == options.system and options.family in [None, name]]
+    if not families:
+        parser.error("pass --system exactly if the family needs root")
     directory = Path(tempfile.mkdtemp())
     site = Site(engine, directory)
     try:

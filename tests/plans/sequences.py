@@ -16,6 +16,7 @@ SCRIPTS = {
     "flaky": '[ "${PWD##*/}" = a ]',
     "init": "touch initialised",
     "restart": "true",
+    "upgrade": "echo upgraded >conf",
     "add_visitor": "id visitor || useradd -N visitor",
 }
 # Its name is also that of a built-in kind of resource.
@@ -53,6 +54,10 @@ def remove(name: str) -> Task:
     return {"file": {"path": path(name), "state": "absent"}}
 
 
+def shell(line: str, **arguments: str) -> Task:
+    return {"shell": {"cmd": line, "chdir": "{{ d }}", **arguments}}
+
+
 def as_visitor(task: Task) -> Task:
     return {**task, "become": True, "become_user": "visitor"}
 
@@ -67,6 +72,8 @@ def ask(**keywords: Any) -> Task:
 
 
 DIRECTORY: Task = {"file": {"path": path("app"), "state": "directory", "mode": "0755"}}
+PROBE = script("flaky", register="probe", ignore_errors=True)
+STAT: Task = {"stat": {"path": path("conf")}, "register": "conf"}
 CONFIGURE = [DIRECTORY, write("app/conf", "ours")]
 SHOP_UNIT: Task = {"copy": {"dest": "/etc/systemd/system/shop.service", "content": "[Service]\nExecStart=/bin/sleep infinity\n"}}
 
@@ -109,6 +116,45 @@ FAMILIES = {
         },
         drifts=["echo 2 >version", "rm -f live initialised", "touch build.tmp"],
         reset="echo 1 >version; echo 0 >out",
+    ),
+    # A plan knows which paths these programs write.
+    "utilities": Family(
+        steps={
+            "configure": [write("conf", "ours")],
+            "move": [shell("mv conf conf.old", removes="conf")],
+            "copy": [shell("cp stock conf")],
+            "delete": [shell("rm -f conf")],
+            "substitute": [shell("sed -i s/stock/patched/ conf")],
+            "protect": [shell("chmod 600 conf")],
+            "create_once": [shell("echo first >conf", creates="conf")],
+            "edit": [{"lineinfile": {"path": path("conf"), "line": "extra", "create": True, "mode": "0644"}}],
+            "seed": [{"copy": {"dest": path("conf"), "content": "seed\n", "force": False}}],
+            "back_up": [{"copy": {"src": path("conf"), "dest": path("conf.old"), "remote_src": True, "mode": "0644"}}],
+            "read": [{"slurp": {"src": path("conf")}, "register": "text"}, write("seen", "{{ text.content }}")],
+            "record_checksum": [STAT, write("sum", "{{ conf.stat.checksum | default('') }}")],
+            "init_if_missing": [STAT, script("init", when="not conf.stat.exists")],
+            "remove_if_missing": [STAT, {**remove("conf.old"), "when": "not conf.stat.exists"}],
+            "remove_backup": [remove("conf.old")],
+            "upgrade": [script("upgrade")],
+        },
+        drifts=["rm -f conf", "echo edited >conf", "touch conf.old"],
+        reset="echo stock | tee stock >conf",
+    ),
+    "control": Family(
+        steps={
+            "configure": CONFIGURE,
+            "repair_if_failed": [PROBE, script("reset", when="probe is failed")],
+            "remove_if_failed": [PROBE, {**remove("app"), "when": "probe.rc != 0"}],
+            "fail_if_failed": [PROBE, {"fail": {}, "when": "probe is failed"}],
+            "end_if_failed": [PROBE, {"meta": "end_host", "when": "probe is failed"}, script("migrate")],
+            "always": [{"block": [script("flaky")], "always": [remove("app/conf")]}, script("migrate")],
+            "fatal": [script("flaky", any_errors_fatal=True)],
+            "flush": [write("app.conf", "ours", notify="Restart"), {"meta": "flush_handlers"}, script("migrate")],
+            "follow_change": [DIRECTORY, write("app/conf", "ours", register="conf"), script("init", when="conf.changed")],
+            "remember": [PROBE, {"set_fact": {"duty": "spare"}, "when": "probe is failed"}, write("duty", "{{ duty | default('main') }}")],
+            "once": [script("init", run_once=True)],
+        },
+        drifts=["rm -rf app", "rm -f duty app.conf"],
     ),
     "http": Family(
         steps={
@@ -213,6 +259,11 @@ class Sequence:
 
     def hides_a_change(self) -> bool:
         return any(name == "quiet_build" for name, _ in self.steps)
+
+    def hides_a_removal_target(self) -> bool:
+        """Return whether the sequence removes what it finds after a command that wrongly declares that it changes nothing."""
+        names = [name for name, _ in self.steps]
+        return self.hides_a_change() and "clean_found" in names[names.index("quiet_build") :]
 
     def playbook(self) -> list[Task]:
         tasks = [task for name, variation in self.steps for task in vary(FAMILIES[self.family].steps[name], variation)]

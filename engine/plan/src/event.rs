@@ -396,7 +396,7 @@ pub enum Notice {
         change: Change,
         unknown: bool,
     },
-    /// In a plan: a program is skipped because of a result that an earlier step may change.
+    /// In a plan: a program or removal is skipped because of a result that an earlier step may change.
     #[doc(hidden)]
     SkippedProgram { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
     /// In a plan: the target of a removal is missing, but an earlier step may create it.

@@ -17,7 +17,7 @@ pub(crate) fn redact(mut saved: Plan, current: &Plan, key: &str) -> Plan {
     for task in saved.plays.iter_mut().flat_map(|play| &mut play.tasks) {
         for (host, row) in &mut task.hosts {
             for change in &mut row.changes {
-                if Kind::of(&change.kind) == Kind::Query && change.fields.is_empty() {
+                if change.resource_kind() == Kind::Query && change.fields.is_empty() {
                     let rows =
                         current.host_results(host).filter(|(other, _)| other.place == task.place);
                     let mut candidates = rows.flat_map(|(_, row)| &row.changes);

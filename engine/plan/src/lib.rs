@@ -38,6 +38,7 @@ use fingerprint::Fingerprint;
 use indexmap::IndexMap;
 use protocol::change::{Action, PartialContent};
 use protocol::model::kind::Kind;
+use protocol::model::resource::ResourceId;
 use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use protocol::value::Value;
 pub use record::{Recorder, field_diff};
@@ -207,6 +208,16 @@ mod json {
 }
 
 impl PlannedChange {
+    /// Returns the kind of the resource.
+    #[doc(hidden)]
+    pub fn resource_kind(&self) -> Kind {
+        Kind::of_change(self.action, &self.kind, self.fields.iter().map(|field| &*field.name))
+    }
+
+    pub(crate) fn resource(&self) -> ResourceId {
+        ResourceId::of_kind(self.resource_kind(), &self.kind, &*self.name)
+    }
+
     /// Returns the note "may come from …" for a change that an earlier one, such as installing a
     /// package, may already have made.
     pub fn origin_note(&self) -> Option<String> {
@@ -220,7 +231,7 @@ impl PlannedChange {
         let turns_off = |field: &PlannedField| {
             field.after == Value::Bool(false) || field.after.as_str() == Some("stopped")
         };
-        let is_stop = Kind::of(&self.kind).is_service() && self.fields.iter().all(turns_off);
+        let is_stop = self.resource_kind().is_service() && self.fields.iter().all(turns_off);
         if self.brought_by.is_some() && (self.action == Action::Delete || is_stop) {
             return Some("if it exists");
         }
@@ -249,7 +260,7 @@ impl PlannedChange {
         // set apart hosts that make the same change.
         self.fields.iter().filter(move |field| {
             field.name != compare::ARGUMENTS_FIELD
-                && !(Kind::of(&self.kind).is_informational(&field.name)
+                && !(self.resource_kind().is_informational(&field.name)
                     && [FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD].contains(&field.name.as_str()))
                 && (field.name != "state" || !is_obvious_state(field))
         })

@@ -138,7 +138,9 @@ impl Observer for Recorder {
             }
             Notice::SkippedProgram { task, host, delegate, change } => {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, true);
-                lock(&self.0).unreported.add(host, UnreportedAction { is_skipped: true, ..action });
+                let is_possible_removal = change.action == crate::Action::Delete;
+                let action = UnreportedAction { is_skipped: true, is_possible_removal, ..action };
+                lock(&self.0).unreported.add(host, action);
             }
             Notice::PossibleRemoval { task, host, delegate, change } => {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, false);

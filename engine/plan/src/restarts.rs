@@ -3,7 +3,6 @@
 use crate::{Plan, PlannedChange};
 use indexmap::IndexMap;
 use protocol::model::format1::is_unknown;
-use protocol::model::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::fmt;
@@ -29,7 +28,7 @@ impl PlannedChange {
     /// Returns true if the change restarts a service or a container that is known to be running.
     #[doc(hidden)]
     pub fn is_restart(&self) -> bool {
-        let kind = Kind::of(&self.kind);
+        let kind = self.resource_kind();
         (kind.is_service() || kind.is_workload())
             && self.fields.iter().any(|field| {
                 field.name == "restarted"

@@ -125,12 +125,12 @@ impl PlannedChange {
             return Some(Destruction::Removal);
         }
         let fields = self.fields.iter().map(|f| (f.name.as_str(), &f.before, &f.after));
-        Destruction::of(self.action, &self.kind, fields)
+        Destruction::of(self.action, self.resource_kind().name(), fields)
     }
 
     /// Returns the home directory that the change removes together with its user.
     pub fn removed_home(&self) -> Option<&str> {
-        if self.action != Action::Delete || Kind::of(&self.kind) != Kind::User {
+        if self.action != Action::Delete || self.resource_kind() != Kind::User {
             return None;
         }
         self.fields.iter().find(|field| field.name == "home")?.before.as_str()
@@ -208,7 +208,7 @@ fn may_be_directory(row: &PlannedResult, change: &PlannedChange, protection: &Pr
         let mut paths = protection.patterns.iter().filter_map(|pattern| pattern_path(pattern));
         paths.any(|path| Path::new(path).starts_with(&change.name))
     };
-    Kind::of(&change.kind) == Kind::File
+    change.resource_kind() == Kind::File
         && !was_examined
         && (row.is_unknown() || has_protected_content())
 }

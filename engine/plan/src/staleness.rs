@@ -182,7 +182,7 @@ pub fn is_unhealthy(plan: &Plan, host: &str) -> bool {
     let is_down = |change: &PlannedChange| {
         let state = change.fields.iter().find(|field| field.name == "state");
         matches!(
-            Kind::of(&change.kind),
+            change.resource_kind(),
             Kind::Unit | Kind::Service | Kind::Container | Kind::PodmanContainer
         ) && state.and_then(|state| state.before.as_str()).is_some_and(|state| {
             !matches!(state, "active" | "running" | "started" | UNKNOWN_PLACEHOLDER)

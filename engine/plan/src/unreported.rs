@@ -35,7 +35,7 @@ pub struct UnreportedAction {
     #[doc(hidden)]
     #[serde(default, rename = "skipped", skip_serializing_if = "std::ops::Not::not")]
     pub is_skipped: bool,
-    /// True if the task removes this resource, which is missing unless an earlier step creates it.
+    /// True if the task removes this resource, although it is skipped or the resource is missing.
     #[doc(hidden)]
     #[serde(default, rename = "possible_removal", skip_serializing_if = "std::ops::Not::not")]
     pub is_possible_removal: bool,

@@ -102,7 +102,7 @@ fn a_file_that_a_task_sets_after_a_command_is_known() {
 
 #[test]
 fn a_module_may_be_named_like_a_kind_of_resource() {
-    for name in ["setting", "database", "certificate"] {
+    for name in ["setting", "database", "container", "directory", "task"] {
         let project = Project::with_tasks(&format!(
             "\n    - {name}:\n    - copy: {{dest: conf, content: ours}}"
         ));
@@ -110,11 +110,13 @@ fn a_module_may_be_named_like_a_kind_of_resource() {
         let module = format!(
             "#!/usr/bin/env python3\n# WANT_JSON supports_check_mode=True\nimport json, sys\n\
              if not json.load(open(sys.argv[1]))['_ansible_check_mode']:\n    \
-             open({:?}, 'w').write('default')\nprint('{{\"changed\": true}}')\n",
+             open({:?}, 'w').write('default')\nprint(json.dumps(dict(changed=True, diff=dict(before='a', after='b'))))\n",
             project.path("conf")
         );
         project.write(&format!("library/{name}.py"), module);
         project.write("conf", "ours");
+        // Any change to a built-in `container` replaces it.
+        project.run(0, "plan --fail-on replace");
         plan_and_apply(&project);
         assert_eq!(project.lines("conf"), ["ours"], "{name}");
     }
@@ -194,4 +196,51 @@ fn every_plan_shows_the_commands_that_report_no_change() {
     let project = Project::with_tasks("\n    - {command: touch quiet, changed_when: false}");
     let plan = project.run(0, "plan --detailed-exitcode");
     assert!(plan.contains("without reporting a change:\n  ! command touch quiet"), "{plan}");
+}
+
+#[test]
+fn a_skipped_removal_is_listed_if_a_command_may_enable_it() {
+    for (rule, code) in [("", 0), (" --fail-on remove", 6)] {
+        let project = Project::with_tasks(
+            "
+    - command: rm conf
+    - {stat: {path: conf}, register: conf}
+    - {file: {path: cache, state: absent}, when: not conf.stat.exists}
+    - {file: {path: data, state: absent}, when: false}",
+        );
+        for name in ["conf", "cache/entry", "data"] {
+            project.write(name, "");
+        }
+        let plan = project.run(0, &format!("plan --out plan.json{rule}"));
+        assert!(plan.contains("? - file cache") && !plan.contains("file data"), "{plan}");
+        project.run(code, "apply plan.json");
+        assert_eq!(project.path("cache").exists(), code != 0);
+    }
+}
+
+#[test]
+fn a_checksum_is_known_only_if_no_step_may_change_the_file() {
+    for (command, is_known) in [("sh upgrade", false), ("rm conf", false), ("rm upgrade", true)] {
+        let project = Project::with_tasks(&format!(
+            "
+    - command: {command}
+    - {{stat: {{path: conf}}, register: conf}}
+    - copy: {{dest: sum, content: '{{{{ conf.stat.checksum | default(0) }}}}'}}"
+        ));
+        project.write("conf", "old");
+        project.write("upgrade", "echo new >conf");
+        let plan = plan_and_apply(&project);
+        assert_eq!(!plan.contains("known after apply"), is_known, "{command}\n{plan}");
+    }
+}
+
+#[test]
+fn a_rescue_is_planned_if_a_condition_of_until_does_not_hold_yet() {
+    let project = Project::with_tasks(
+        "
+    - block: [{stat: {path: ready}, register: ready, until: ready.stat.exists, retries: 1, delay: 0}]
+      rescue: [copy: {dest: rescued, content: x}]",
+    );
+    plan_and_apply(&project);
+    assert!(project.path("rescued").exists());
 }

@@ -50,7 +50,7 @@ pub struct Overlay {
     pub(crate) unknown_content: BTreeMap<PathBuf, String>,
     /// The steps that may do more than the overlay shows, in order.
     pub(crate) steps: Vec<Step>,
-    /// The files whose whole content a task has set since the last opaque step.
+    /// The files whose whole content a task has set since a step last may have changed it.
     #[serde(with = "path_serialization::set")]
     pub(crate) settled: BTreeSet<PathBuf>,
     /// The planned actions that may alter what a later command reads.

@@ -366,9 +366,6 @@ impl Guard {
         let review = self.task_review(task, host);
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
-        let loaded = changes.iter().map(|change| Vintage::Current.load_change(change));
-        // This stands for a dry run that failed. The real changes follow.
-        let loaded: Vec<_> = loaded.filter(|change| change.resource.kind() != Kind::Task).collect();
         let impact_of = |change: &PlannedChange| {
             if change.action == Action::Run || is_external(task, &change.kind) {
                 review.impact_of(change).max(Impact::RunsProgram)
@@ -376,11 +373,15 @@ impl Guard {
                 review.impact_of(change)
             }
         };
-        let real_changes = changes.iter().filter(|change| Kind::of(&change.kind) != Kind::Task);
+        // This stands for a dry run that failed. The real changes follow.
+        let is_failed_dry_run = |change: &PlannedChange| {
+            change.action == Action::Run && change.resource_kind() == Kind::Task
+        };
+        let real_changes = changes.iter().filter(|change| !is_failed_dry_run(change));
         let unlisted = UnlistedChange {
             entry: self.entry_of(task, host, state, &review),
             call,
-            impact: real_changes.map(impact_of).max().unwrap_or(Impact::Converges),
+            impact: real_changes.clone().map(impact_of).max().unwrap_or(Impact::Converges),
             follows_unlisted_change: state.has_used_allowance,
             is_strict: self.is_strict,
         };
@@ -391,10 +392,10 @@ impl Guard {
         tracing::debug!(host, changes = changes.len(), "the plan allows unlisted changes");
         state.has_used_allowance = true;
         state.approved_tasks.insert(task.id);
-        lock(&self.allowance_uses).extend(loaded.iter().map(|change| AllowanceUse {
+        lock(&self.allowance_uses).extend(real_changes.map(|change| AllowanceUse {
             host: host.to_owned(),
             task: format!("{} ({})", task.name, task.place),
-            change: difference::describe(change),
+            change: difference::describe(&Vintage::Current.load_change(change)),
         }));
         true
     }
@@ -408,7 +409,10 @@ impl Guard {
     ) -> Entry {
         if enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host) {
             Entry::Unlisted
-        } else if self.planned_actions(task, self.key_of(task), host).any(|it| it.is_skipped) {
+        } else if self
+            .planned_actions(task, self.key_of(task), host)
+            .any(|it| it.is_skipped && !it.is_possible_removal)
+        {
             Entry::SkippedProgram
         } else if task.handler {
             Entry::Handler { has_calls: review.calls().highest_grant().is_some() }

@@ -35,7 +35,7 @@ impl Vintage {
 
     /// Converts a change. A new plan is always `Current`.
     pub(super) fn load_change(self, change: &PlannedChange) -> ResourceChange {
-        let resource = ResourceId::named(&change.kind, &*change.name);
+        let resource = change.resource();
         let mut attributes: Vec<_> =
             change.fields.iter().map(|field| load_field(&resource, field)).collect();
         let is_unknown_before = attributes.iter().any(|attribute| !attribute.before.is_complete())

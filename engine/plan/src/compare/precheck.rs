@@ -104,9 +104,7 @@ fn is_deferred(found: &ResourceChange, rules: Rules) -> bool {
 /// Returns true for a change that an external module reported in check mode, although the plan's
 /// earlier changes may affect its answer.
 fn is_guess(change: &PlannedChange) -> bool {
-    change.brought_by.is_some()
-        && Kind::of(&change.kind) != Kind::Module
-        && change.fields.iter().any(|field| field.name == ARGUMENTS_FIELD)
+    change.brought_by.is_some() && change.resource_kind() == Kind::External
 }
 
 /// Finds the call of an external module that was planned with the same arguments, if neither plan
@@ -119,7 +117,7 @@ fn position_of_other_guess(
     let arguments = planned.change.attribute(ARGUMENTS_FIELD)?.after.fingerprint()?;
     // The changes that a module reports have the module's name as their kind.
     let is_guess_for = |guess: &PlannedChange, run: &PlannedChange| {
-        Kind::of(&run.kind) == Kind::Module && is_guess(guess) && guess.kind == run.name
+        run.resource_kind() == Kind::Module && is_guess(guess) && guess.kind == run.name
     };
     // Equal answers are compared as usual, which detects an edited plan file.
     let has_other_answer = |found: &Loaded<'_>| {

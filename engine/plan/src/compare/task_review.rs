@@ -7,7 +7,6 @@ use crate::calls::TaskCalls;
 use crate::unreported::UnreportedAction;
 use crate::{PlannedChange, PlannedResult};
 use protocol::model::format1::read_text;
-use protocol::model::kind::Kind;
 use protocol::model::permit::{Verdict, is_below_minimum};
 use protocol::model::planned::{Certainty, ResourceChange};
 use protocol::model::resource::ResourceId;
@@ -18,7 +17,7 @@ use protocol::protection::Destruction;
 use std::collections::{HashMap, HashSet};
 
 /// The attribute of a planned change that holds the arguments of an external module.
-pub const ARGUMENTS_FIELD: &str = "module arguments";
+pub const ARGUMENTS_FIELD: &str = protocol::model::kind::ARGUMENTS_FIELD;
 
 /// The reviewed changes and allowances of one task on one host.
 #[derive(Default)]
@@ -27,8 +26,9 @@ pub struct TaskReview {
     calls: TaskCalls,
     /// The resources that the plan shows as destroyed, and how.
     destructions: HashMap<ResourceId, Destruction>,
-    /// The resources that the task may remove if an earlier step has created them.
-    possible_removals: HashSet<ResourceId>,
+    /// The names of the resources that the task may remove, depending on an earlier step. A plan has
+    /// not examined them, so it does not know their kinds.
+    possible_removals: HashSet<String>,
     /// The subjects to which the task may do anything. `None` matches any subject.
     unknown_subjects: Vec<Option<Text>>,
     vintage: Vintage,
@@ -59,7 +59,7 @@ impl TaskReview {
         let mut possible_removals = HashSet::new();
         for action in unreported {
             if action.is_possible_removal {
-                possible_removals.insert(removal_target(&action.kind, &action.name));
+                possible_removals.insert(action.name.clone());
             } else if !action.unknown {
                 changes.push(load_unreported(action));
             } else if vintage != Vintage::Current {
@@ -93,9 +93,7 @@ impl TaskReview {
         let unlisted = destruction_of(change)
             .filter(|(resource, how)| self.destructions.get(resource) != Some(how));
         match unlisted {
-            Some((_, Destruction::Removal))
-                if self.possible_removals.contains(&removal_target(&change.kind, &change.name)) =>
-            {
+            Some((_, Destruction::Removal)) if self.possible_removals.contains(&change.name) => {
                 Impact::Converges
             }
             Some(_) => Impact::Destroys,
@@ -174,10 +172,5 @@ impl TaskReview {
 }
 
 fn destruction_of(change: &PlannedChange) -> Option<(ResourceId, Destruction)> {
-    Some((ResourceId::named(&change.kind, &*change.name), change.destruction()?))
-}
-
-/// Identifies the target of a removal. A plan cannot know the type of a missing path.
-fn removal_target(kind: &str, name: &str) -> ResourceId {
-    ResourceId::named(if Kind::of(kind).is_path() { Kind::File.name() } else { kind }, name)
+    Some((change.resource(), change.destruction()?))
 }

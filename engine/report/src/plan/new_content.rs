@@ -25,7 +25,7 @@ impl NewContent {
     pub(crate) fn of(change: &PlannedChange, field: &PlannedField) -> Option<NewContent> {
         let (header, lines) = field.diff.as_deref()?.split_once('\n')?;
         let is_new_file = change.action == Action::Create
-            && Kind::of(&change.kind) == Kind::File
+            && change.resource_kind() == Kind::File
             && field.name == "content"
             && field.partial != Some(PartialContent::Lines)
             && header.starts_with("@@ -0,0 ")

@@ -6,7 +6,6 @@
 use super::outline::Section;
 use plan::{PlannedChange, PlannedPlay, PlannedResult};
 use protocol::change::Action;
-use protocol::model::kind::Kind;
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
 /// The indexes of a play and of a task in it. All `serial` batches of a play have the same index.
@@ -28,7 +27,7 @@ impl Position {
     ) -> Position {
         let earlier_batches = play.wave.as_ref().map_or(0, |batch| batch.number.saturating_sub(1));
         let is_ordered = |change: &PlannedChange| {
-            change.action == Action::Run || Kind::of(&change.kind).is_service()
+            change.action == Action::Run || change.resource_kind().is_service()
         };
         Position {
             task: (play_index.saturating_sub(earlier_batches), task_index),

@@ -393,7 +393,7 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
 /// own entries.
 fn is_package_version_change(change: &PlannedChange) -> bool {
     let version = || matches!(change.fields.as_slice(), [field] if field.name == "version");
-    Kind::of(&change.kind) == Kind::Package
+    change.resource_kind() == Kind::Package
         && matches!(change.action, Action::Create | Action::Update)
         && version()
 }

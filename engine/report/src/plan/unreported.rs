@@ -1,4 +1,4 @@
-//! Lists what a plan's tasks do without reporting a change, the skipped programs that may run, and the
+//! Lists what a plan's tasks do without reporting a change, the skipped tasks that may run, and the
 //! possible removals.
 
 use super::outline::format_machines;
@@ -17,14 +17,15 @@ const REMOVALS_HEADING: &str = "Removes, if an earlier step creates it";
 /// Returns the kind and name of each possible removal, once for all tasks and hosts.
 fn possible_removals(entries: &[Unreported]) -> IndexSet<String> {
     let actions = entries.iter().map(|entry| &entry.action);
-    let removals = actions.filter(|action| action.is_possible_removal);
+    let removals = actions.filter(|action| action.is_possible_removal && !action.is_skipped);
     removals.map(|action| format!("{} {}", action.kind, action.name)).collect()
 }
 
 /// Returns the headings that have entries, with those entries.
 fn sections(entries: &[Unreported]) -> Vec<(&'static str, Vec<&Unreported>)> {
-    let programs = entries.iter().filter(|entry| !entry.action.is_possible_removal);
-    let (skipped, others): (Vec<_>, Vec<_>) = programs.partition(|entry| entry.action.is_skipped);
+    let (skipped, mut others): (Vec<_>, Vec<_>) =
+        entries.iter().partition(|entry| entry.action.is_skipped);
+    others.retain(|entry| !entry.action.is_possible_removal);
     let all = [(HEADING, others), (SKIPPED_HEADING, skipped)];
     all.into_iter().filter(|(_, entries)| !entries.is_empty()).collect()
 }
@@ -39,7 +40,13 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
     } else {
         format!(" on {}", format_machines(format_hosts(&hosts), action.delegate.as_deref()))
     };
-    let sign = if action.unknown { "?" } else { "!" };
+    let sign = if action.is_possible_removal {
+        "? -"
+    } else if action.unknown {
+        "?"
+    } else {
+        "!"
+    };
     (
         sign,
         format!("{} {}", action.kind, action.name.trim()),

@@ -163,7 +163,10 @@ impl Overlay {
                 self.creator(self.steps_reaching(path), HostObject::Path(path), true)
             }
             Read::Entries(directory) => self.creator_of_entries(directory),
-            Read::Content(path) => self.last_opaque_step().filter(|_| !self.settled.contains(path)),
+            Read::Content(path) if self.settled.contains(path) => None,
+            Read::Content(path) => self
+                .last_opaque_step()
+                .or_else(|| earlier_task(self.pending.undeclared_writes.contains(path))),
             Read::Access(path) => self.last_opaque_step().or_else(|| {
                 let changes_path = path.ancestors().any(|at| self.nodes.contains_key(at));
                 earlier_task(changes_path || self.changes_accounts())

@@ -193,7 +193,10 @@ impl Host {
                 return self.overlay.pending.add_command();
             };
             let entry = parent.join(path.file_name().unwrap_or_default());
-            self.overlay.pending.undeclared_writes.extend([entry, target]);
+            for path in [entry, target] {
+                self.overlay.settled.remove(&path);
+                self.overlay.pending.undeclared_writes.insert(path);
+            }
         }
     }
 

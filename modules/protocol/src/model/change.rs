@@ -7,6 +7,12 @@ use crate::value::Value;
 use std::path::Path;
 
 impl Change {
+    /// Returns the kind of the resource.
+    #[doc(hidden)]
+    pub fn resource_kind(&self) -> Kind {
+        Kind::of_change(self.action, &self.kind, self.fields.iter().map(|field| &*field.name))
+    }
+
     /// Returns true if a planned change is certain to happen; false if an earlier task
     /// (`brought_by`) may have made it already, or only parts of the content are known.
     pub fn is_certain(&self) -> bool {
@@ -48,7 +54,7 @@ impl Change {
         };
         let state =
             self.fields.iter().find(|field| field.name == "state").map(|field| &field.after);
-        match Kind::of(&self.kind) {
+        match self.resource_kind() {
             Kind::Unit => state.is_some_and(|state| !is_stopped_state(state)),
             kind => {
                 kind.is_workload()
@@ -61,7 +67,7 @@ impl Change {
     /// Returns true if `changed_when` may rightly declare this to be no change: a command that
     /// runs, or an update of package lists.
     pub fn may_be_no_op(&self) -> bool {
-        self.action == Action::Run || Kind::of(&self.kind) == Kind::PackageLists
+        self.action == Action::Run || self.resource_kind() == Kind::PackageLists
     }
 }
 
@@ -70,7 +76,7 @@ impl ResourcePattern {
     /// named path.
     pub fn matches_change_or_parent(&self, change: &Change) -> bool {
         let creates_directory =
-            change.action == Action::Create && Kind::of(&change.kind) == Kind::Directory;
+            change.action == Action::Create && change.resource_kind() == Kind::Directory;
         self.matches_resource(&change.kind, &change.name)
             || creates_directory && Path::new(&self.name).starts_with(&change.name)
     }

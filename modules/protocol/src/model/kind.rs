@@ -1,12 +1,17 @@
 //! The kinds of resources, and the properties on which decisions about them depend.
 
+mod named;
 mod table;
 
+use crate::change::Action;
 use crate::value::Value;
+pub(super) use named::NamedKind;
 pub use table::Kind;
 
 /// The field that any kind reports if its resource is removed and created again.
 pub const RECREATED_FIELD: &str = "recreated";
+/// The attribute of a planned change that holds the arguments of an external module.
+pub const ARGUMENTS_FIELD: &str = "module arguments";
 pub(crate) const FILE_COUNT_FIELD: &str = "files";
 pub(crate) const MIN_FILE_COUNT_FIELD: &str = "files (at least)";
 
@@ -170,7 +175,21 @@ impl Properties {
 }
 
 impl Kind {
-    /// Returns the kind's name in plans. It is empty for [`Kind::Other`].
+    /// Reads the kind of a change in its released form. The name does not suffice, because a user's
+    /// module may be called `database` too.
+    pub fn of_change<'f>(
+        action: Action,
+        name: &str,
+        mut field_names: impl Iterator<Item = &'f str>,
+    ) -> Kind {
+        if action == Action::Update && field_names.any(|field| field == ARGUMENTS_FIELD) {
+            Kind::External
+        } else {
+            Kind::of(name)
+        }
+    }
+
+    /// Returns the kind's name in plans. It is empty unless the kind is built in.
     pub const fn name(self) -> &'static str {
         self.properties().name
     }

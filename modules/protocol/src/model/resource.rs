@@ -2,7 +2,7 @@
 
 pub mod naming;
 
-use super::kind::Kind;
+use super::kind::{Kind, NamedKind};
 use crate::byte_text::{decode_lossless, to_raw_bytes};
 use crate::change::Change;
 use serde::{Deserialize, Serialize};
@@ -15,8 +15,7 @@ use std::path::{Path, PathBuf};
 /// Identifies a resource, or a part of one, by the kind and name that a plan shows.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ResourceId {
-    /// The name of the kind, which is kept because [`Kind::Other`] has none.
-    kind: String,
+    kind: NamedKind,
     /// The resource's name, such as a path.
     pub name: String,
     /// The part of the resource that is meant, if not all of it.
@@ -85,17 +84,23 @@ impl Part {
 impl ResourceId {
     /// Identifies a whole resource of a built-in kind.
     pub fn new(kind: Kind, name: impl Into<String>) -> ResourceId {
-        ResourceId::named(kind.name(), name)
+        ResourceId::of_kind(kind, kind.name(), name)
     }
 
     /// Identifies a whole resource by the name of its kind, which need not be built in.
     pub fn named(kind: &str, name: impl Into<String>) -> ResourceId {
-        ResourceId { kind: kind.to_owned(), name: name.into(), part: None, machine: None }
+        ResourceId::of_kind(Kind::of(kind), kind, name)
+    }
+
+    /// Identifies a whole resource of a kind that plans show as `kind_name`.
+    pub fn of_kind(kind: Kind, kind_name: &str, name: impl Into<String>) -> ResourceId {
+        let kind = NamedKind { kind, name: kind_name.into() };
+        ResourceId { kind, name: name.into(), part: None, machine: None }
     }
 
     /// Identifies the resource that a change affects.
     pub fn of_change(change: &Change) -> ResourceId {
-        ResourceId::named(&change.kind, &*change.name)
+        ResourceId::of_kind(change.resource_kind(), &change.kind, &*change.name)
     }
 
     /// Identifies whatever is at a path, which need not be UTF-8. The kind is always
@@ -112,8 +117,7 @@ impl ResourceId {
 
     /// Returns the resource that contains this part; `None` if this is a whole resource.
     pub fn container(&self) -> Option<ResourceId> {
-        let whole = || ResourceId::named(&self.kind, &*self.name).on(self.machine.as_deref());
-        self.part.is_some().then(whole)
+        self.part.is_some().then(|| ResourceId { part: None, ..self.clone() })
     }
 
     /// Returns the container of a part, and any other resource unchanged.
@@ -149,17 +153,17 @@ impl ResourceId {
 
     /// Returns the resource's kind.
     pub fn kind(&self) -> Kind {
-        Kind::of(&self.kind)
+        self.kind.kind
     }
 
     /// Returns the name of the kind, as a plan shows it.
     pub fn kind_name(&self) -> &str {
-        &self.kind
+        &self.kind.name
     }
 
     /// Returns `KIND NAME`, the form that rules match.
     pub fn label(&self) -> String {
-        format!("{} {}", self.kind, self.name)
+        format!("{} {}", self.kind.name, self.name)
     }
 
     /// Reads `KIND NAME`, as users write it and as some stored formats have it. The kind is the
@@ -178,7 +182,7 @@ impl fmt::Display for ResourceId {
         if let Some(Part { noun, name, .. }) = &self.part {
             write!(f, "{noun} {} in ", name.lines().next().unwrap_or_default())?;
         }
-        f.write_str(&self.kind)?;
+        f.write_str(&self.kind.name)?;
         if let Some(name) = self.name.lines().next() {
             write!(f, " {}", name.trim_end())?;
         }

@@ -91,13 +91,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     fields.extend(counts.map(|(name, count)| (Value::str(name), count.into())));
     add_owner_names(host, &stat, &mut fields)?;
     if args.get_checksum && stat.kind == FileKind::File {
-        let digest =
-            digest_or_unknown(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
+        let digest = digest_or_unknown(host, &args.path, args.checksum_algorithm.word())?;
         fields.insert(Value::str("checksum"), digest);
     }
     if args.get_md5 && stat.kind == FileKind::File {
         host.warn("`get_md5` was removed from Ansible: `checksum_algorithm: md5` returns the digest as `checksum`".to_string());
-        let digest = digest_or_unknown(host.files().digest(&args.path, "md5"))?;
+        let digest = digest_or_unknown(host, &args.path, "md5")?;
         fields.insert(Value::str("md5"), digest);
     }
     if args.get_mime {
@@ -132,10 +131,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("stat", fields))
 }
 
-/// Converts a digest into a result value, which is "unknown" if a plan cannot know the file's
-/// content.
-fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Value, ModuleError> {
-    match digest {
+/// Returns a file's digest, which is unknown if a plan cannot know the file's content.
+fn digest_or_unknown(host: &mut Host, path: &Path, algorithm: &str) -> Result<Value, ModuleError> {
+    let mut files = host.files();
+    match files.require_lasting_content(path).and_then(|()| files.digest(path, algorithm)) {
         Err(ModuleError::Unknown(reason)) => Ok(Value::unknown(reason)),
         digest => digest.map(Value::from),
     }

@@ -8,7 +8,6 @@ use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
 use plan::{HostResult, PlannedChange, PlannedResult};
 use protocol::change::Action;
-use protocol::model::kind::Kind;
 use terminal::escape::markdown::{code, escape_inline};
 
 /// A longer list would bury what follows it.
@@ -60,7 +59,7 @@ pub(super) fn render<'a>(
                 let general = replace_host_name(name, host);
                 let [text, general] = [name, general.as_deref().unwrap_or(name)]
                     .map(|name| describe(change, name, row));
-                add(Some(number), text, general, Kind::of(&change.kind).is_service());
+                add(Some(number), text, general, change.resource_kind().is_service());
             }
         }
     }

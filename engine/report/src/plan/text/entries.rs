@@ -49,7 +49,7 @@ pub(super) fn render_task(task: &PlannedTask, row: &PlannedResult, shows_all: bo
     if let ([change], Some(Block::Line(line))) = (&row.changes[..], out.blocks.first_mut())
         && row.is_unknown()
         && line.sign == Sign::Change(Action::Run)
-        && Kind::of(&change.kind) != Kind::Command
+        && change.resource_kind() != Kind::Command
     {
         line.sign = Sign::Task;
     }

@@ -58,7 +58,7 @@ pub(super) async fn run(
 /// private files and credentials.
 fn withhold_diff(change: &mut Change) {
     // A module that reported nothing is listed with its public arguments.
-    if Kind::of(&change.kind) == Kind::Module {
+    if change.resource_kind() == Kind::Module {
         return;
     }
     let is_diff = |field: &Field| field.name != ARGUMENTS_FIELD;

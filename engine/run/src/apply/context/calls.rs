@@ -298,7 +298,7 @@ fn become_user_name(ctx: &TaskContext<'_>, scope: &HostScope, delegate: &Value) 
 
 /// Returns true for a package whose exact version is known only after apply.
 fn has_open_version(change: &Change) -> bool {
-    Kind::of(&change.kind) == Kind::Package
+    change.resource_kind() == Kind::Package
         && change.fields.iter().any(|field| {
             is_unknown(&field.after)
                 || minimum_version(Kind::Package, &field.name, &field.after).is_some()
@@ -320,9 +320,9 @@ fn has_name_with_gaps(outcome: &TaskOutcome) -> bool {
 fn has_unlisted_effects(outcome: &TaskOutcome) -> bool {
     let reaches_further = |change: &Change| {
         change.action == Action::Run
-            || change.action == Action::Delete && !Kind::of(&change.kind).is_path()
+            || change.action == Action::Delete && !change.resource_kind().is_path()
             || change.starts_service()
-            || Kind::of(&change.kind).runs_foreign_code()
+            || change.resource_kind().runs_foreign_code()
     };
     outcome.status == Status::Unknown && outcome.changed != Changed::No
         || outcome.changes.iter().any(reaches_further)

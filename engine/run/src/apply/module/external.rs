@@ -17,7 +17,6 @@ use plan::compare::ARGUMENTS_FIELD;
 use plan::event::{Changed, Status};
 use playbook::library;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind as ResourceKind;
 use protocol::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
@@ -152,7 +151,7 @@ pub(crate) async fn run(
             mark_depends_on_check_mode();
         }
         for change in &mut result.changes {
-            if ResourceKind::of(&change.kind) == ResourceKind::Module {
+            if change.action == Action::Run {
                 change.fields.extend(shown_arguments.iter().cloned());
             }
             change.fields.extend(planned_call.fields.iter().cloned());

@@ -38,7 +38,7 @@ pub(crate) fn add_if_unknown(
     let placeholder = change(ctx, scope, module, args);
     // The placeholder replaces an action plugin's name, and a command line that differs only in
     // quoting.
-    result.changes.retain(|change| match Kind::of(&change.kind) {
+    result.changes.retain(|change| match change.resource_kind() {
         Kind::Action => false,
         Kind::Command => placeholder.name.is_empty(),
         _ => true,
@@ -95,8 +95,8 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
             known_text(&name, value);
             continue;
         } else if name == "state" && value.as_str() == Some("absent") {
-            // Rules take this state for a removal, but with a path only `file` removes its subject.
-            if module != "file" && !["name", "pkg"].iter().any(|name| args.contains_key(*name)) {
+            // Rules take this state for a removal.
+            if !removes_subject(module, args) {
                 field.name = "entry".into();
             }
             field.after = "absent".into();
@@ -118,6 +118,31 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
     }
     redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
     change
+}
+
+/// Returns true if a call removes what it names. With a path, only `file` does.
+fn removes_subject(module: &str, args: &Map) -> bool {
+    args.get("state").and_then(Value::as_str) == Some("absent")
+        && (module == "file" || ["name", "pkg"].iter().any(|name| args.contains_key(*name)))
+}
+
+/// Returns the removals that a call's arguments ask for, under the module's name.
+pub(crate) fn removals(ctx: &TaskContext<'_>, module: &str, args: &Map) -> Vec<Change> {
+    if !removes_subject(module, args) {
+        return Vec::new();
+    }
+    let (subject, redactors) = (only_subject_argument(args), redactors(ctx, args));
+    let removal = |name: &Value| {
+        let name = name.redacted().to_string();
+        let mut change = Change::new(Action::Delete, module, url_passwords::redact(&name));
+        redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
+        change
+    };
+    // The items of a secret list are not marked as secret themselves.
+    let names = subject.values().flat_map(|value| {
+        value.as_list().filter(|_| !value.has_secret()).unwrap_or(std::slice::from_ref(value))
+    });
+    names.map(removal).collect()
 }
 
 /// Returns the arguments that a plan shows for a call of a module that is not built in.

@@ -36,11 +36,11 @@ pub(crate) fn is_public_argument(module: &str, name: &str, value: &Value) -> boo
 
 /// Returns true if `no_log` leaves both values of a field visible.
 fn is_public_field(change: &Change, field: &Field) -> bool {
-    let (kind, name) = (Kind::of(&change.kind), field.name.as_str());
+    let (kind, name) = (change.resource_kind(), field.name.as_str());
     let is_public = match kind {
         // If a plan cannot simulate a task, it lists the arguments under the module's name.
         _ if change.action == Action::Run => is_public_argument(&change.kind, name, &field.after),
-        Kind::Other => false,
+        Kind::Other | Kind::External => false,
         Kind::User | Kind::Group => name == "state" || ACCOUNT_ATTRIBUTES.contains(&name),
         Kind::Package => matches!(name, "version" | "installed"),
         _ if kind.is_path() => matches!(name, "state" | "mode" | "owner" | "group"),
@@ -60,7 +60,7 @@ pub(crate) fn hides_name(change: &Change) -> bool {
             && !["url", "src", "cmd"].into_iter().any(declares)
             && !change.name.contains("://")
     };
-    Kind::of(&change.kind) == Kind::Command
+    change.resource_kind() == Kind::Command
         || change.action == Action::Run && !is_path && !is_resource_name()
 }
 

@@ -98,6 +98,10 @@ impl TaskContext<'_> {
                 return Ok(outcome);
             }
             if !self.run.mode.is_apply() && !may_retry_help() {
+                // The apply either gets another result or fails.
+                if self.run.mode.is_plan() && outcome.status == Status::Ok {
+                    outcome.value = Value::unknown(self.register_name());
+                }
                 return Ok(outcome);
             }
             if attempt >= max_attempts {

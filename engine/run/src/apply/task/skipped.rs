@@ -66,8 +66,8 @@ impl TaskContext<'_> {
         });
     }
 
-    /// Shows a skipped program to the reviewer, because nobody can tell what it destroys.
-    fn list_skipped_program(&self, scope: &HostScope, change: Change) {
+    /// Shows a skipped removal to the reviewer, or a program, of which nobody can tell what it destroys.
+    fn list_skipped(&self, scope: &HostScope, change: Change) {
         if !self.run.mode.will_be_applied() {
             return;
         }
@@ -102,7 +102,11 @@ impl TaskContext<'_> {
         self.predict_implementation(&args);
         content::mark_unknown_in_call(module);
         if self.runs_program() {
-            self.list_skipped_program(scope, placeholder::change(self, scope, module, &args));
+            self.list_skipped(scope, placeholder::change(self, scope, module, &args));
+        } else if args.values().all(|value| value.first_unknown().is_none()) {
+            for removal in placeholder::removals(self, module, &args) {
+                self.list_skipped(scope, removal);
+            }
         }
         if content::may_send_content(module)
             && let Ok(content::ModuleCall::Ready { args, display, .. }) =

@@ -22,7 +22,6 @@ use plan::event::{Changed, Event, Status};
 use playbook::controller_actions;
 use playbook::controller_actions::Trait;
 use protocol::change::Change;
-use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -40,7 +39,7 @@ impl TaskContext<'_> {
             return;
         }
         // A plan can predict failures of file changes, but not of programs.
-        let runs_program = |change: &Change| !Kind::of(&change.kind).is_path();
+        let runs_program = |change: &Change| !change.resource_kind().is_path();
         // A lookup such as `getent` fails if it finds nothing.
         let module = playbook::short_name(&self.task.action.module);
         let is_lookup = outcome.value.get("ansible_facts").is_some()

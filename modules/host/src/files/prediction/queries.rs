@@ -32,7 +32,10 @@ impl Host {
 impl Files<'_> {
     /// Records that a task sets a file's whole content, whatever earlier programs have written there.
     pub(in crate::files) fn settle_content(&mut self, path: &Path) -> Result<(), ModuleError> {
-        if !self.host.edits_files() && self.host.overlay.last_opaque_step().is_some() {
+        let overlay = &self.host.overlay;
+        let follows_program =
+            !overlay.pending.undeclared_writes.is_empty() || overlay.last_opaque_step().is_some();
+        if follows_program && !self.host.edits_files() {
             let resolved = self.resolve(path, false)?;
             self.host.overlay.settled.insert(resolved);
         }

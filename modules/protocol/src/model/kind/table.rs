@@ -26,6 +26,9 @@ const PATH_FIELDS: &[&str] = &[
     DIRECTORY_CONTENTS_FIELD,
 ];
 
+/// The properties of [`Kind::Other`] and [`Kind::External`].
+const UNNAMED: Properties = Properties::new("", &[]).open().runs_code();
+
 /// Declares [`Kind`] from rows of the form `Variant("name in plans", fields).property()…;`.
 macro_rules! kinds {
     ($($variant:ident($name:literal, $fields:expr) $(.$property:ident($($value:expr)?))*;)*) => {
@@ -33,12 +36,14 @@ macro_rules! kinds {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
         pub enum Kind {
             $(#[doc = concat!("`", $name, "`")] $variant,)*
-            /// A kind that is named at run time: a Kubernetes kind, or the name of a module.
+            /// A kind that is named at run time, such as a Kubernetes kind.
             Other,
+            /// Whatever a module that is not built in manages. Plans show the module's name.
+            External,
         }
 
         impl Kind {
-            /// All kinds but [`Kind::Other`].
+            /// The built-in kinds.
             pub const ALL: &[Kind] = &[$(Kind::$variant),*];
 
             /// Returns the kind with this name in plans.
@@ -52,7 +57,8 @@ macro_rules! kinds {
             pub(super) const fn properties(self) -> &'static Properties {
                 const TABLE: &[Properties] = &[
                     $(Properties::new($name, $fields)$(.$property($($value)?))*,)*
-                    Properties::new("", &[]).open().runs_code(),
+                    UNNAMED,
+                    UNNAMED,
                 ];
                 &TABLE[self as usize]
             }

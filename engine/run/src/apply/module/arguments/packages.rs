@@ -29,7 +29,7 @@ pub(crate) fn mark_dependencies(changes: &mut [Change], names: &[String]) {
     let is_requested =
         |change: &Change| names.iter().any(|name| refers_to_package(name, &change.name));
     let is_package = |change: &Change| {
-        Kind::of(&change.kind) == Kind::Package && change.action == Action::Create
+        change.resource_kind() == Kind::Package && change.action == Action::Create
     };
     if changes.iter().any(|change| is_package(change) && is_requested(change)) {
         changes
