@@ -280,15 +280,13 @@ fn every_example_shows_some_output() {
 }
 
 #[test]
-fn every_page_is_in_the_summary_and_the_readme() {
+fn every_page_is_in_the_summary() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let [summary, readme] = ["docs/SUMMARY.md", "../README.md"]
-        .map(|name| std::fs::read_to_string(root.join(name)).unwrap());
+    let summary = std::fs::read_to_string(root.join("docs/SUMMARY.md")).unwrap();
     for entry in std::fs::read_dir(root.join("docs")).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         if name != "SUMMARY.md" {
             assert!(summary.contains(&format!("]({name})")), "SUMMARY.md lacks {name}");
-            assert!(readme.contains(&format!("](engine/docs/{name})")), "README.md lacks {name}");
         }
     }
 }

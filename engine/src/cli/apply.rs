@@ -52,10 +52,11 @@ Examples:
 /// Virtual machines that the inventory declares are created and started first. Replacing or removing
 /// one always needs confirmation or `--yes`.
 ///
-/// To apply exactly what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of
-/// playbooks. If an input file has changed since the plan was saved, nothing is applied. A host
-/// that no longer matches the plan is left unchanged, and a change that is not in the plan is
-/// refused before it is made.
+/// To apply what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of playbooks.
+/// If an input file has changed since the plan was saved, nothing is applied. A host that no longer
+/// matches the plan is left unchanged. If a command or package alters a resource, its task may
+/// restore the reviewed state; `--strict` refuses that. Any other change is refused before it is
+/// made.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Apply {
