@@ -10,14 +10,10 @@ mod entries;
 pub use entries::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::path::Path;
 use std::process::Command;
 
 /// The exit code of `getent` for an unknown key.
 const GETENT_NOT_FOUND: i32 = 2;
-/// Most distributions list the source `systemd`, but it has accounts only if one of these exists.
-const SYSTEMD_ACCOUNT_PATHS: [&str; 4] =
-    ["/etc/userdb", "/run/userdb", "/usr/lib/userdb", "/run/systemd/userdb/io.systemd.Home"];
 
 /// Identifies an account.
 #[derive(Debug, Clone, Copy)]
@@ -124,7 +120,6 @@ pub fn has_directory<A: Account>() -> bool {
     sources(&read("/etc/nsswitch.conf"), A::DATABASE).any(|source| match source {
         "files" => false,
         "compat" => read(A::FILE).lines().any(|line| line.starts_with('+')),
-        "systemd" => SYSTEMD_ACCOUNT_PATHS.iter().any(|path| Path::new(path).exists()),
         _ => true,
     })
 }

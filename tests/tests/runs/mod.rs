@@ -3,6 +3,7 @@
 mod bus_faults;
 mod canary;
 mod contract;
+mod current_systems;
 mod fresh;
 mod guarantees;
 mod handover;

@@ -189,10 +189,15 @@ impl Escalation {
         if self.passwords_sent == 0 {
             return stderr;
         }
-        match stderr.windows(prompt.len()).position(|part| part == prompt.as_bytes()) {
-            Some(at) => [&stderr[..at], &stderr[at + prompt.len()..]].concat(),
-            None => stderr,
+        // sudo-rs puts a custom prompt in front of PAM's.
+        for prompt in [format!("[sudo: {prompt}] Password: ").as_str(), prompt] {
+            if let Some(at) =
+                stderr.windows(prompt.len()).position(|part| part == prompt.as_bytes())
+            {
+                return [&stderr[..at], &stderr[at + prompt.len()..]].concat();
+            }
         }
+        stderr
     }
 
     /// Returns the error that explains a failed escalation, from its `stderr`, the host's
@@ -215,6 +220,8 @@ impl Escalation {
         } else if stderr_contains_any(&[
             "not in the sudoers",
             "not allowed to",
+            "may not run",
+            "I'm afraid I can't do that",
             "Operation not permitted",
         ]) {
             failure(format!("the login user may not become `{user}` on {host}"))
@@ -239,6 +246,7 @@ impl Escalation {
                 && stderr_contains_any(&["nteractive authentication", "Access denied"])
             || stderr_contains_any(&[
                 "password is required",
+                "authentication is required",
                 "uthentication fail",
                 "uthentication token",
                 "a terminal is required",
@@ -493,6 +501,16 @@ mod tests {
             ),
             ("sh: 1: exec: sudo: not found\n", 127, "sudo is not installed on web"),
             ("me is not in the sudoers file.\n", 1, "the login user may not become `app` on web"),
+            (
+                "sudo: interactive authentication is required\n",
+                1,
+                "sudo needs the password of the login user on web",
+            ),
+            (
+                "sudo: I'm sorry me. I'm afraid I can't do that\n",
+                1,
+                "the login user may not become `app` on web",
+            ),
             ("odd\n", 1, "sudo to `app` failed on web"),
         ];
         for (stderr, code, summary) in table {

@@ -62,6 +62,11 @@ impl Connection {
         let address = self.docker_host.or_else(|| non_empty_variable("DOCKER_HOST"));
         let has_explicit_address = address.is_some();
         let address = address.unwrap_or_else(|| "unix:///var/run/docker.sock".into());
+        // As in Ansible, the path is absolute even with only two slashes, which Molecule relies on.
+        let address = match address.strip_prefix("unix://") {
+            Some(path) if !path.starts_with('/') => format!("unix:///{path}"),
+            _ => address,
+        };
         let cert_dir = non_empty_variable("DOCKER_CERT_PATH").map(PathBuf::from);
         let cert_file = |name: &str| cert_dir.as_ref().map(|f| f.join(name));
         let version = self
@@ -328,6 +333,7 @@ mod tests {
         };
         assert_eq!(engine("far", "").unwrap(), ("tcp://far:2376".to_string(), true));
         assert_eq!(engine("far", "tcp://near:1").unwrap(), ("tcp://near:1".to_string(), false));
+        assert_eq!(engine("", "unix://run/d.sock").unwrap().0, "unix:///run/d.sock");
         assert_eq!(engine("default", "").unwrap().0, "unix:///var/run/docker.sock");
         assert!(
             matches!(engine("gone", ""), Err(ModuleError::Failed(failure)) if failure.message.contains("\"gone\""))

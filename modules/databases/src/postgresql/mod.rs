@@ -49,6 +49,9 @@ pub struct Login {
 /// The prefix of the error message for a failed login.
 const LOGIN_ERROR_PREFIX: &str = "unable to connect to database: ";
 
+/// The settings that quoting and parsing rely on. Connection poolers reject them in `PGOPTIONS`.
+const SESSION_SETTINGS: &str = "SET client_min_messages = warning; SET standard_conforming_strings = on; SET DateStyle = ISO;\n";
+
 /// The overlay's kind for the databases and roles that a plan drops, even if it creates them again.
 const DROPPED_KIND: &str = "dropped database object";
 
@@ -137,10 +140,6 @@ impl Login {
         set("PGPORT", &self.port.to_string());
         set("PGSSLMODE", self.ssl_mode);
         set("PGCLIENTENCODING", "UTF8");
-        set(
-            "PGOPTIONS",
-            "-c client_min_messages=warning -c standard_conforming_strings=on -c DateStyle=ISO",
-        );
         // Use a fixed locale, because messages are both matched and displayed.
         set("LC_ALL", "C.UTF-8");
         if !self.password.is_empty() {
@@ -202,7 +201,8 @@ pub(crate) fn is_suspicious(text: &str) -> bool {
 
 impl Client {
     /// Takes `PGUSER` and `PGPORT` from the task's environment if the arguments have their
-    /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS`.
+    /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS` to the `options`
+    /// parameter.
     fn apply_environment(&mut self, host: &Host) {
         for (name, value) in &mut self.environment {
             let is_default = [("PGUSER", "postgres"), ("PGPORT", "5432")]
@@ -227,7 +227,7 @@ impl Client {
             "--tuples-only",
             "--set=ON_ERROR_STOP=1",
         ];
-        let stdin = format!("{}{sql}\n", self.session_setup).into_bytes();
+        let stdin = format!("{SESSION_SETTINGS}{}{sql}\n", self.session_setup).into_bytes();
         Command {
             stdin: Some(stdin),
             environment: self.environment.clone(),

@@ -327,9 +327,14 @@ pub(super) fn distribution_facts(
         family
     };
     // Debian's point release appears only in `/etc/debian_version`.
-    let point_release =
-        debian_version.filter(|v| id == "debian" && v.starts_with(|c: char| c.is_ascii_digit()));
-    let version = point_release.unwrap_or(field("VERSION_ID")).to_string();
+    // Testing and unstable have no number, and a name such as `forky/sid` there.
+    let version_id = Some(field("VERSION_ID")).filter(|version| !version.is_empty());
+    let point_release = debian_version.filter(|v| {
+        id == "debian" && (version_id.is_none() || v.starts_with(|c: char| c.is_ascii_digit()))
+    });
+    let version = point_release.or(version_id).unwrap_or("NA").to_string();
+    let service_pack = (family == "Suse" && (id.starts_with("sle") || version.contains('.')))
+        .then(|| version.split('.').nth(1).unwrap_or("0"));
     let codename = [field("VERSION_CODENAME"), field("UBUNTU_CODENAME"), field("DEBIAN_CODENAME")]
         .into_iter()
         .find(|c| !c.is_empty());
@@ -340,7 +345,10 @@ pub(super) fn distribution_facts(
     let (file_variety, file_path) = release_file(id, &family, is_stream);
     let codename = is_stream
         .then_some("Stream")
+        .or(service_pack)
         .or(codename)
+        // Fedora declares an empty codename, and has its edition in brackets.
+        .or_else(|| (family == "RedHat" && release.contains_key("VERSION_CODENAME")).then_some(""))
         .or_else(bracketed)
         .unwrap_or(if family == "RedHat" { "" } else { "NA" })
         .to_string();

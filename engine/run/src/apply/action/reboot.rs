@@ -80,7 +80,7 @@ impl RebootArgs {
     }
 
     /// Returns the shell command that reboots the host. It prints nothing, and exits with 127 if
-    /// `shutdown` is not found.
+    /// neither `shutdown` nor `reboot` is found. BusyBox has only the latter.
     fn shell_command(&self) -> String {
         let quoted = host::command::quoted;
         if let Some(command) = &self.reboot_command {
@@ -89,10 +89,12 @@ impl RebootArgs {
         let directories: Vec<String> = self.search_paths.iter().map(|p| quoted(p)).collect();
         // The shutdown is slightly delayed, so the response to this command still arrives.
         format!(
-            "for d in {}; do if [ -x \"$d/shutdown\" ]; then exec \"$d/shutdown\" -r +{} {}; fi; done; exit 127",
+            "for d in {0}; do if [ -x \"$d/shutdown\" ]; then exec \"$d/shutdown\" -r +{1} {2}; fi; done; \
+             for d in {0}; do if [ -x \"$d/reboot\" ]; then sleep {3}; exec \"$d/reboot\"; fi; done; exit 127",
             directories.join(" "),
             self.pre_reboot_delay / 60,
-            quoted(&self.message)
+            quoted(&self.message),
+            self.pre_reboot_delay,
         )
     }
 }
@@ -299,7 +301,7 @@ mod tests {
         );
         assert_eq!(
             base.shell_command(),
-            r#"for d in /lib/molly-guard /sbin; do if [ -x "$d/shutdown" ]; then exec "$d/shutdown" -r +2 'it'\''s time'; fi; done; exit 127"#
+            r#"for d in /lib/molly-guard /sbin; do if [ -x "$d/shutdown" ]; then exec "$d/shutdown" -r +2 'it'\''s time'; fi; done; for d in /lib/molly-guard /sbin; do if [ -x "$d/reboot" ]; then sleep 150; exec "$d/reboot"; fi; done; exit 127"#
         );
         assert_eq!(
             parse_args(serde_json::json!({"reboot_command": "launchctl reboot userspace"}))

@@ -114,11 +114,15 @@ impl Accounts<'_> {
             }
             _ => hash.clone(),
         };
+        let error_context = format!("cannot set the password of {name}");
+        // The `chpasswd` of shadow 4.20 rejects values such as `!!`, which only disable the password.
+        // They are not secret, so they may be arguments.
+        let is_marker = without_lock_prefix(&hash).chars().all(|character| character == '*');
+        if is_marker && has_program("usermod") {
+            let argv = vec!["usermod".into(), "-p".into(), hash, name.into()];
+            return self.run_account_tool(argv, None, &error_context);
+        }
         let line = format!("{name}:{hash}\n").into_bytes();
-        self.run_account_tool(
-            vec!["chpasswd".into(), "-e".into()],
-            Some(line),
-            &format!("cannot set the password of {name}"),
-        )
+        self.run_account_tool(vec!["chpasswd".into(), "-e".into()], Some(line), &error_context)
     }
 }

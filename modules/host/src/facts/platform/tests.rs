@@ -157,3 +157,21 @@ fn derived_distributions_have_the_release_file_of_their_family() {
         assert_eq!(names.map(|name| facts[name].as_str()), expected);
     }
 }
+
+#[test]
+fn releases_without_a_codename_or_a_number() {
+    for (os_release, expected) in [
+        ("ID=sles\nVERSION_ID=15.6", ["6", "15.6"]),
+        ("ID=sles\nVERSION_ID=15", ["0", "15"]),
+        ("ID=opensuse-leap\nVERSION_ID=16.0", ["0", "16.0"]),
+        ("ID=fedora\nVERSION_ID=43\nVERSION=\"43 (Server)\"\nVERSION_CODENAME=\"\"", ["", "43"]),
+        ("ID=debian\nVERSION_CODENAME=forky", ["forky", "forky/sid"]),
+        ("ID=arch", ["NA", "NA"]),
+    ] {
+        let found = facts(os_release, Some("forky/sid"));
+        assert_eq!(
+            ["distribution_release", "distribution_version"].map(|name| found[name].as_str()),
+            expected
+        );
+    }
+}
