@@ -5,8 +5,9 @@ use crate::{DESCRIPTION, LICENCE, Result, SUMMARY, VERSION, archive};
 
 pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
     let size = contents.items.iter().map(|item| item.bytes.len().div_ceil(1024)).sum::<usize>();
+    let version = crate::version::for_distributions(VERSION);
     let control = format!(
-        "Package: engine\nVersion: {VERSION}\nArchitecture: {architecture}\nMaintainer: engine\nInstalled-Size: {size}\nDepends: openssh-client\n\
+        "Package: engine\nVersion: {version}\nArchitecture: {architecture}\nMaintainer: engine\nInstalled-Size: {size}\nDepends: openssh-client\n\
          Section: admin\nPriority: optional\nDescription: {SUMMARY}\n {DESCRIPTION}\n It is licensed under {LICENCE}.\n"
     );
     let control =

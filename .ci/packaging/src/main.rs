@@ -10,6 +10,7 @@ mod install_script;
 mod redhat;
 mod sbom;
 mod target;
+mod version;
 mod wheel;
 
 use clap::Parser;
@@ -91,7 +92,7 @@ fn main() -> Result<()> {
             image::build(linux.container, base, &contents)?,
         ));
     }
-    packages.push((wheel::file_name(target.wheel), wheel::build(target.wheel, &contents)?));
+    packages.push((wheel::file_name(target.wheel)?, wheel::build(target.wheel, &contents)?));
     packages.push((format!("{name}.cdx.json"), sbom::build(&options.target, options.date)?));
     packages.push(("install.sh".into(), install_script::build(options.address.as_deref()).into()));
     for (name, bytes) in packages {

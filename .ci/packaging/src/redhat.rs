@@ -5,7 +5,8 @@ use crate::{DESCRIPTION, LICENCE, Result, SUMMARY, VERSION};
 use rpm::{BuildConfig, CompressionWithLevel, Dependency, FileOptions, PackageBuilder};
 
 pub(crate) fn build(architecture: &str, contents: &Contents) -> Result<Vec<u8>> {
-    let mut package = PackageBuilder::new("engine", VERSION, LICENCE, architecture, SUMMARY);
+    let version = crate::version::for_distributions(VERSION);
+    let mut package = PackageBuilder::new("engine", &version, LICENCE, architecture, SUMMARY);
     // Unlike zstd, xz works on RHEL 7.
     package.using_config(
         BuildConfig::v4().compression(CompressionWithLevel::Xz(6)).source_date(contents.date),

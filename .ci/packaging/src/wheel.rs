@@ -2,6 +2,7 @@
 //! <https://packaging.python.org/specifications/binary-distribution-format/>.
 
 use crate::contents::{Contents, PackageFile};
+use crate::version::for_python;
 use crate::{LICENCE, Result, SUMMARY, VERSION};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -11,18 +12,19 @@ use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, DateTime, ZipWriter};
 
 /// Returns the wheel's file name, which includes its platform tags.
-pub(crate) fn file_name(platform: &str) -> String {
-    format!("engine-{VERSION}-py3-none-{platform}.whl")
+pub(crate) fn file_name(platform: &str) -> Result<String> {
+    Ok(format!("engine-{}-py3-none-{platform}.whl", for_python(VERSION)?))
 }
 
 pub(crate) fn build(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
+    let version = for_python(VERSION)?;
     let tags: String =
         platform.split('.').map(|platform| format!("Tag: py3-none-{platform}\n")).collect();
     let metadata = format!(
-        "Metadata-Version: 2.4\nName: engine\nVersion: {VERSION}\nSummary: {SUMMARY}\nLicense-Expression: {LICENCE}\nRequires-Python: >=3.7\n"
+        "Metadata-Version: 2.4\nName: engine\nVersion: {version}\nSummary: {SUMMARY}\nLicense-Expression: {LICENCE}\nRequires-Python: >=3.7\n"
     );
     let dist_info_file = |file: &str, text: String| PackageFile {
-        path: format!("engine-{VERSION}.dist-info/{file}"),
+        path: format!("engine-{version}.dist-info/{file}"),
         mode: 0o644,
         bytes: text.into_bytes(),
     };
@@ -31,8 +33,8 @@ pub(crate) fn build(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
         // Executables go in the environment's scripts directory, and everything else under its
         // prefix.
         let path = match item.path.strip_prefix("bin/") {
-            Some(name) => format!("engine-{VERSION}.data/scripts/{name}"),
-            None => format!("engine-{VERSION}.data/data/{}", item.path),
+            Some(name) => format!("engine-{version}.data/scripts/{name}"),
+            None => format!("engine-{version}.data/data/{}", item.path),
         };
         items.push(PackageFile { path, mode: item.mode, bytes: item.bytes.clone() });
     }
@@ -41,7 +43,7 @@ pub(crate) fn build(platform: &str, contents: &Contents) -> Result<Vec<u8>> {
         "WHEEL",
         format!("Wheel-Version: 1.0\nGenerator: engine\nRoot-Is-Purelib: false\n{tags}"),
     ));
-    let record = format!("engine-{VERSION}.dist-info/RECORD");
+    let record = format!("engine-{version}.dist-info/RECORD");
     let mut lines: String = items
         .iter()
         .map(|item| {
