@@ -28,13 +28,14 @@ const BINARY_TAGS: &str =
 const PORTABLE_TAGS: &str = "py3-none-any";
 
 /// The version and SHA-256 of the ansible-core wheel of each supported release series.
-const CORE_WHEELS: [[&str; 2]; 6] = [
+const CORE_WHEELS: [[&str; 2]; 7] = [
     ["2.16.20", "7a6fcaba5fbc002013ddbd2053f35c5b1b03aa7fb9e9cec55b620dc61e560158"],
     ["2.17.14", "34a49582a57c2f2af17ede2cefd3b3602a2d55d22089f3928570d52030cafa35"],
     ["2.18.19", "00f53c10d97ce001f6e49857820901b3e8d2f234cb9f5fd9fdf8092c14109fa0"],
     ["2.19.15", "076385c72c2a9f721b9f293e9c3cfac8106d7e130d17aadce6952634db50ffff"],
     ["2.20.10", "2c7a88ff9bf36a9cfb3bc3838fa6222ea54feedf7f7d94ef9a2ae7591345bfdc"],
     ["2.21.5", "08886f9f3e23d129aa98a01271c4a47833516e1cb7c737a246788cb474f41222"],
+    ["2.22.1", "12faa3d9d61e4334bc8b38be6bb896196feafd240778c119f31e901329a79b59"],
 ];
 
 /// The name, version, tags and SHA-256 of the other wheels that a new lock file gets.

@@ -279,6 +279,7 @@ impl InventoryBuilder {
         let directories: Vec<PathBuf> =
             self.inventory.sources.iter().map(|path| super::sources::vars_dir_of(path)).collect();
         directories.iter().for_each(|directory| self.read_vars_dirs_in(directory));
+        self.inventory.run_vars_plugins();
         // The caller builds groups from the variables of every host.
         self.errors.extend(
             self.inventory.require_variables(self.inventory.hosts.keys()).err().map(|error| *error),
@@ -286,6 +287,7 @@ impl InventoryBuilder {
         // They are read again once all groups are known.
         self.inventory.unreadable_vars = super::UnreadableVars::default();
         self.inventory.vars_dirs.clear();
+        self.inventory.plugin_results = Default::default();
     }
 
     /// Reads the `group_vars/` and `host_vars/` in a directory.

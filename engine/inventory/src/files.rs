@@ -22,6 +22,8 @@ const DOCUMENT_EXTENSIONS: [&str; 5] = ["adoc", "license", "md", "rst", "txt"];
 /// The files of one `group_vars/` and one `host_vars/`, by group and host.
 #[derive(Debug, Clone, Default)]
 pub(super) struct VarsDirs {
+    /// The directory that contains both.
+    pub(super) parent: PathBuf,
     groups: IndexMap<String, Vec<PathBuf>>,
     hosts: IndexMap<String, Vec<PathBuf>>,
     vault: Arc<Vault>,
@@ -33,6 +35,7 @@ impl VarsDirs {
     pub(super) fn scan(directory: &Path, vault: &Arc<Vault>) -> Result<VarsDirs> {
         let sops = SopsVars::from_config()?;
         Ok(VarsDirs {
+            parent: directory.to_owned(),
             groups: files_by_name(&directory.join("group_vars"), &sops)?,
             hosts: files_by_name(&directory.join("host_vars"), &sops)?,
             vault: vault.clone(),

@@ -19,6 +19,7 @@ mod plugins;
 mod show;
 mod sources;
 mod unreadable;
+mod vars_plugins;
 
 pub use export::Format;
 use files::VarsDirs;
@@ -105,6 +106,7 @@ pub struct Inventory {
     vars_dirs: Vec<VarsDirs>,
     /// The variables next to the playbook, used when the inventory is only displayed.
     playbook_vars: Arc<PlaybookVars>,
+    plugin_results: vars_plugins::PluginResults,
     /// The variable files that could not be read.
     unreadable_vars: UnreadableVars,
     /// The virtual machines that the sources declare.
@@ -231,6 +233,7 @@ impl Default for Inventory {
             vars_dirs: Vec::new(),
             playbook_vars: Arc::default(),
             unreadable_vars: UnreadableVars::default(),
+            plugin_results: vars_plugins::PluginResults::default(),
             clusters: Vec::new(),
             inline_definitions: None,
             hierarchy: OnceLock::new(),
@@ -439,6 +442,7 @@ impl Inventory {
                 {
                     add(LayerKind::BesideInventory, None, Some(&Arc::new(vars)));
                 }
+                add(LayerKind::BesideInventory, None, self.plugin_results.localhost.get(host));
             }
             None => {}
         }

@@ -67,6 +67,7 @@ pub(super) fn read(
         offline::find_hidden_sources(&directory);
         builder.read_vars_dirs_in(&directory);
     }
+    builder.inventory.run_vars_plugins();
     // An error without a location is about the source as a whole, such as a wrong `-i`.
     builder.errors.retain(|error| {
         error

@@ -67,8 +67,9 @@ impl Inventory {
 
     /// Attaches the variables next to a playbook for display, deferring errors in individual files.
     pub fn with_playbook_dir(mut self, playbook_dir: &Path) -> Result<Inventory> {
-        let (vars, unreadable) =
+        let (mut vars, mut unreadable) =
             PlaybookVars::read_deferring_var_errors(playbook_dir, &self.reading.vault)?;
+        self.add_plugin_vars(playbook_dir, &mut vars, &mut unreadable);
         self.unreadable_vars.groups.extend(unreadable.groups);
         self.unreadable_vars.hosts.extend(unreadable.hosts);
         Ok(self.with_playbook_vars(vars))

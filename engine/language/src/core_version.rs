@@ -12,13 +12,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub const OLDER_VERSION_HINT: &str = "if the project is written for ansible-core 2.18 or earlier, set `ansible_core_version` in the `[engine]` section of `ansible.cfg`";
 
 /// The supported release series, each with the release that its short name selects.
-pub const RELEASES: [CoreVersion; 6] = [
+pub const RELEASES: [CoreVersion; 7] = [
     CoreVersion { minor: 16, patch: 20 },
     CoreVersion { minor: 17, patch: 14 },
     CoreVersion { minor: 18, patch: 19 },
     CoreVersion { minor: 19, patch: 15 },
     CoreVersion { minor: 20, patch: 10 },
     DEFAULT,
+    CoreVersion { minor: 22, patch: 1 },
 ];
 
 const DEFAULT: CoreVersion = CoreVersion { minor: 21, patch: 5 };
@@ -56,7 +57,8 @@ impl CoreVersion {
                 error.note("it is set in `ansible.cfg`, or by `ENGINE_ANSIBLE_CORE_VERSION`");
             Box::new(error.hint(format!(
                 "use a version from 2.{} to 2.{}, such as `2.18` or `2.18.6`",
-                RELEASES[0].minor, DEFAULT.minor
+                RELEASES[0].minor,
+                RELEASES[RELEASES.len() - 1].minor
             )))
         })
     }

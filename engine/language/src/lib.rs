@@ -24,6 +24,8 @@ pub mod template;
 #[doc(hidden)]
 pub mod unstable;
 mod url_passwords;
+mod vars_plugin_search;
+mod vars_plugins;
 pub mod vault;
 pub mod yaml;
 

@@ -29,7 +29,7 @@ pub use recorder::{
 use std::sync::atomic::{AtomicBool, Ordering};
 pub use variables::{
     find_hidden_sources, hidden_sources, intended_name, is_marker, marker, marker_identity,
-    substitute_variables, unsupported_vars_plugins,
+    substitute_variables,
 };
 
 static IS_ENABLED: AtomicBool = AtomicBool::new(false);

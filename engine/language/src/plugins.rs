@@ -144,9 +144,21 @@ impl Plugin {
             process::send_request
         };
         send(&request, &self.path, handler).map_err(|plugin_error| {
-            Box::new(plugin_error.into_call_diagnostic(self.kind, &self.name, &self.path))
+            Box::new(plugin_error.into_call_diagnostic(self.kind.as_str(), &self.name, &self.path))
         })
     }
+}
+
+/// Runs the vars plugin in `path`.
+pub(crate) fn call_vars_plugin(
+    path: &Path,
+    query: &Value,
+    handler: &mut RequestHandler<'_>,
+) -> Result<Value> {
+    // The caller has locked the inventory, for which a plugin in the shared process may be waiting.
+    let reply = process::send_action_request(&messages::vars_request(path, query), path, handler);
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    reply.map_err(|error| Box::new(error.into_call_diagnostic("vars plugin", &name, path)))
 }
 
 /// The plugin names defined by each file queried so far, or the error from loading the file.
@@ -223,8 +235,8 @@ enum PluginError {
 
 impl PluginError {
     /// Converts the failure of a plugin call to a diagnostic that names the plugin and its file.
-    fn into_call_diagnostic(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
-        let description = format!("the {} `{name}`", kind.as_str());
+    fn into_call_diagnostic(self, kind: &str, name: &str, path: &Path) -> Diagnostic {
+        let description = format!("the {kind} `{name}`");
         match self {
             PluginError::Raised(message, line) => {
                 let line = line.map_or_else(String::new, |line| format!(":{line}"));

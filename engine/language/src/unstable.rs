@@ -19,6 +19,10 @@ pub mod url_passwords {
     pub use crate::url_passwords::*;
 }
 
+pub mod vars_plugins {
+    pub use crate::vars_plugins::*;
+}
+
 pub use crate::plugins::unknowns::blocking_unknown;
 pub use crate::plugins::versioned::python_stand_ins;
 pub use crate::template::before_2_19::fact_value;

@@ -428,6 +428,10 @@ pub trait Observer: Send + Sync {
         true
     }
 
+    /// Precedes the start of a play. `describe` returns what Python callbacks can read about it.
+    #[doc(hidden)]
+    fn prepare_play(&self, _describe: &dyn Fn() -> serde_json::Value) {}
+
     /// Returns how much of the output of running programs the observer needs, if any.
     #[doc(hidden)]
     fn shown_output(&self) -> Option<ShownOutput> {
@@ -439,6 +443,10 @@ pub trait Observer: Send + Sync {
 pub struct Observers(pub Vec<Arc<dyn Observer>>);
 
 impl Observer for Observers {
+    fn prepare_play(&self, describe: &dyn Fn() -> serde_json::Value) {
+        self.0.iter().for_each(|observer| observer.prepare_play(describe));
+    }
+
     fn observe(&self, event: &Event) {
         self.0.iter().for_each(|o| o.observe(event));
     }

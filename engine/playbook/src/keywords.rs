@@ -326,16 +326,16 @@ impl Reader<'_> {
         });
     }
 
-    /// Records an error for any `debugger` value other than `never` or null, because the engine has
+    /// Warns once about any `debugger` value other than `never` or null, because the engine has
     /// no task debugger.
     fn check_debugger(&mut self, value: &Node) {
         if matches!(value.as_str(), Some("never")) || value.is_null() {
             return;
         }
-        let error = Diagnostic::input("this program has no task debugger").at(value.place());
-        self.error(error.hint(
-            "remove `debugger`; use `-vv` to see results, or `engine plan` to see what a task would do",
-        ));
+        let warning = Diagnostic::input("`debugger` has no effect: there is no task debugger");
+        self.files.warn(
+            warning.hint("use `-vv` to see results, or `engine plan` to see what a task would do"),
+        );
     }
 
     /// Reports that `owner` has no keyword `name`, with a hint about where it belongs or the

@@ -239,10 +239,9 @@ impl Loader {
 }
 
 /// Unsupported plugin types, each with a description of what they provide.
-const UNSUPPORTED_PLUGINS: [(&str, &str); 5] = [
+const UNSUPPORTED_PLUGINS: [(&str, &str); 4] = [
     ("become_plugins", "become"),
     ("cache_plugins", "cache"),
     ("connection_plugins", "connection"),
     ("strategy_plugins", "strategy"),
-    ("vars_plugins", "vars"),
 ];

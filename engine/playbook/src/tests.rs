@@ -302,10 +302,6 @@ fn task_errors() {
         ("- debgu: msg=a", "1:3 unknown module `debgu` | did you mean `debug`?"),
         ("- npm: {path: x}\n  become: [a]", "2:11 `become` must be a boolean, not a list"),
         ("- action: debgu msg=a", "1:11 unknown module `debgu` | did you mean `debug`?"),
-        (
-            "- debug: msg=a\n  debugger: on_failed",
-            "2:13 this program has no task debugger | remove `debugger`; use `-vv` to see results, or `engine plan` to see what a task would do",
-        ),
         ("- nam: x", "1:3 `nam` is neither a keyword nor a module | did you mean `name`?"),
         (
             "- debug: msg=a\n  sudo_user: x",

@@ -471,6 +471,12 @@ fn banner(text: &str) -> String {
 }
 
 impl Observer for AnsibleOutput {
+    fn prepare_play(&self, describe: &dyn Fn() -> serde_json::Value) {
+        if let Some(events) = &self.events {
+            events.set_play_details(describe());
+        }
+    }
+
     /// Returns true if the return values of tasks are needed: with `-v`, or for job events.
     fn is_curious(&self) -> bool {
         self.style.verbosity > 0 || self.events.is_some()

@@ -111,6 +111,10 @@ impl JobEventEmitter {
 }
 
 impl Observer for JobEventEmitter {
+    fn prepare_play(&self, describe: &dyn Fn() -> Json) {
+        self.events.set_play_details(describe());
+    }
+
     fn observe(&self, event: &Event) {
         let event = &crate::escaped_events::escape_event(event);
         if matches!(event, Event::PlayStarted { .. }) {

@@ -3,7 +3,7 @@
 
 use super::ansible::{JobEvent, Listener, ansible_json};
 use language::diagnostic::{Diagnostic, Kind, Result};
-use plan::event::{Event, Observer};
+use plan::event::{Event, Observer, Status};
 use playbook::short_name;
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -65,7 +65,7 @@ impl Observer for Tree {
 
     fn observe(&self, event: &Event) {
         let Event::TaskDone { task, host, result } = event else { return };
-        if short_name(&task.module) == "meta" {
+        if short_name(&task.module) == "meta" || result.status == Status::Skipped {
             return;
         }
         self.write(host, &without_failure_keys(&result.value).to_json());

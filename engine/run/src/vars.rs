@@ -9,6 +9,7 @@ mod membership;
 mod origin;
 mod pending;
 mod play;
+mod playbook_dir;
 pub mod prediction;
 mod scope;
 mod task_results;
@@ -70,6 +71,7 @@ pub struct Fleet {
     warns_about_vars: AtomicBool,
     /// The variable files next to the current playbook that could not be read.
     unreadable_playbook_vars: RwLock<UnreadableVars>,
+    playbook_files: Mutex<Option<playbook_dir::PlaybookFiles>>,
     /// False while every variable file is readable, so that tasks can check without taking locks.
     has_unreadable: AtomicBool,
     /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
@@ -234,6 +236,7 @@ impl Fleet {
             assignment_counts: Mutex::default(),
             has_unreadable: AtomicBool::new(!inventory.unreadable_vars().is_empty()),
             unreadable_playbook_vars: RwLock::default(),
+            playbook_files: Mutex::default(),
             inventory: RwLock::new(inventory),
             playbook_vars: RwLock::default(),
             extra,
@@ -341,20 +344,6 @@ impl Fleet {
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
     }
 
-    /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them.
-    /// Errors in individual files are deferred to `check_variable_files`.
-    pub(crate) fn enter_playbook_dir(
-        &self,
-        dir: &std::path::Path,
-        vault: &Arc<Vault>,
-    ) -> Result<()> {
-        let (vars, unreadable) = PlaybookVars::read_deferring_var_errors(dir, vault)?;
-        self.has_unreadable.fetch_or(!unreadable.is_empty(), Ordering::Release);
-        *write(&self.unreadable_playbook_vars) = unreadable;
-        self.enter_playbook(vars);
-        Ok(())
-    }
-
     /// Returns the warnings about the current playbook's `group_vars/` and `host_vars/`, without those
     /// that the inventory has because it is in the same directory, or that are about stray files.
     pub(crate) fn playbook_vars_warnings(&self) -> Vec<Diagnostic> {
@@ -378,7 +367,11 @@ impl Fleet {
     /// Changes the inventory, and invalidates the values computed from it.
     pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
         let mut inventory = write(&self.inventory);
+        let had_plugins = inventory.has_vars_plugins();
         let result = change(&mut inventory);
+        if had_plugins {
+            self.update_playbook_vars(&mut inventory);
+        }
         self.has_unreadable.fetch_or(!inventory.unreadable_vars().is_empty(), Ordering::Release);
         drop(inventory);
         self.invalidate_caches();

@@ -6,6 +6,7 @@ pub(crate) mod callbacks;
 pub(crate) mod console;
 pub(crate) mod doc;
 pub(crate) mod inventory;
+pub(crate) mod links;
 pub(crate) mod playbook;
 pub(crate) mod plugin_guard;
 pub(crate) mod program_name;
@@ -13,6 +14,8 @@ pub(crate) mod pull;
 pub(crate) mod settings;
 
 use super::setup::config::Config;
+use language::collections::installed::ansible_installation;
+use language::unstable::core_version;
 use std::sync::OnceLock;
 
 /// The exit code for usage errors, matching Python's `argparse`.
@@ -30,5 +33,24 @@ fn configured_verbosity(config: &Config) -> u8 {
 /// Returns the version that these programs print.
 fn version() -> &'static str {
     static VERSION: OnceLock<String> = OnceLock::new();
-    VERSION.get_or_init(|| format!("[core {}] engine", language::unstable::core_version::current()))
+    VERSION.get_or_init(|| {
+        // ansible-lint refuses to run unless this is the version of the library that it imports.
+        // Finding that library starts Python, and clap calls this function for every command.
+        let uses_library = is_version_requested() && core_version::configured().is_none();
+        let installed = if uses_library { installed_version() } else { None };
+        format!(
+            "[core {}] engine",
+            installed.unwrap_or_else(|| core_version::current().to_string())
+        )
+    })
+}
+
+fn is_version_requested() -> bool {
+    std::env::args_os().any(|word| word == "--version" || word == "-V")
+}
+
+/// Returns the version of the controller's ansible-core, if it has one.
+fn installed_version() -> Option<String> {
+    let text = std::fs::read_to_string(ansible_installation()?.package.join("release.py")).ok()?;
+    doc::string_constant(&text, "__version__")
 }

@@ -12,7 +12,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Hosts", &["inventory", "facts", "machines", "drift", "history", "handlers", "project"]),
     ("Dependencies and secrets", &["install", "galaxy", "vault"]),
     ("Scheduled runs and workers", &["serve", "worker", "enroll", "bus"]),
-    ("Reference and editors", &["modules", "schema", "completions"]),
+    ("Reference and other tools", &["modules", "schema", "completions", "links"]),
 ];
 
 /// Returns the summary of a command.

@@ -5,4 +5,6 @@ mod callbacks;
 mod documentation;
 mod output_settings;
 mod pulling;
+mod switching;
 mod terraform;
+mod vars_plugins;

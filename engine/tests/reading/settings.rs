@@ -246,7 +246,7 @@ fn ineffective_settings_are_reported_on_errors() {
     assert!(!warns_about(("ANSIBLE_ERROR_ON_UNDEFINED_VARS", "True")));
     assert!(warns_about(("ANSIBLE_CACHE_PLUGIN", "community.general.redis")));
     assert!(!warns_about(("ANSIBLE_CACHE_PLUGIN", "memory")));
-    assert!(warns_about(("ANSIBLE_VARS_PLUGINS", "plugins/vars")));
+    assert!(!warns_about(("ANSIBLE_VARS_PLUGINS", "plugins/vars")));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Finds installed or checked-out collections, and the controller's ansible-core installation.
 
 use std::collections::{BTreeMap, HashSet};
+use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -11,6 +12,7 @@ pub use crate::compat::collections_installed::*;
 /// How many ancestors of a file are searched for collections. A role's tasks are four levels below
 /// the playbook.
 const MAX_ANCESTORS: usize = 6;
+const MAX_SHEBANG_BYTES: u64 = 4096;
 /// ansible-core programs whose shebang line identifies its Python interpreter.
 const ANSIBLE_PROGRAMS: [&str; 3] = ["ansible-config", "ansible-doc", "ansible-galaxy"];
 
@@ -236,7 +238,9 @@ pub fn ansible_core_dir(search_from: &Path) -> Option<PathBuf> {
 
 /// Returns the Python interpreter in a script's shebang line.
 fn shebang_interpreter(program: &Path) -> Option<PathBuf> {
-    let text = std::fs::read(program).ok()?;
+    // The program may be a link to `engine`, which is large.
+    let mut text = Vec::new();
+    std::fs::File::open(program).ok()?.take(MAX_SHEBANG_BYTES).read_to_end(&mut text).ok()?;
     let line =
         String::from_utf8_lossy(text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?)
             .into_owned();

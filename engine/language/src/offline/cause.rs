@@ -31,7 +31,7 @@ pub enum CauseKind {
     FetchedFile,
     /// A Python filter or test that is missing, or may not run.
     Plugin,
-    /// A vars plugin, which `engine` never runs.
+    /// A vars plugin, which an offline evaluation does not run.
     VarsPlugin,
     /// An inventory script or plugin that cannot be queried.
     Inventory,

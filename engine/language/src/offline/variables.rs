@@ -4,19 +4,16 @@
 //! The usual precedence rules then decide which hosts and tasks the source applies to.
 
 use super::{Cause, CauseKind, checkout, ignore_rules, is_tolerant, tolerate};
-use crate::configuration::OptionOrigin::{Env, Ini};
-use crate::configuration::{first_configured_value, resolve_config_path, split_list};
 use crate::confinement::{self, Identity};
 use crate::diagnostic::{Diagnostic, Result};
 use crate::locks::{read, write};
 use crate::source::SourceLocation;
+use crate::vars_plugin_search as search;
 use crate::yaml::{Data, Node};
 use protocol::arguments::is_single_typo;
 use std::path::Path;
 use std::sync::RwLock;
 
-/// The vars plugins that `engine` implements.
-const BUILT_IN_PLUGINS: [&str; 2] = ["host_group_vars", "sops"];
 /// Shorter words often differ in one letter by design, as `db` and `lb` do.
 const MIN_MISSPELT_WORD_BYTES: usize = 4;
 
@@ -64,8 +61,7 @@ pub fn find_hidden_sources(directory: &Path) {
     if !is_tolerant() {
         return;
     }
-    for cause in
-        unsupported_vars_plugins(directory).into_iter().chain(ignored_variable_files(directory))
+    for cause in custom_vars_plugins(directory).into_iter().chain(ignored_variable_files(directory))
     {
         let (identity, mut sources) = (cause.record(), write(&HIDDEN_SOURCES));
         if !sources.contains(&identity) {
@@ -74,43 +70,19 @@ pub fn find_hidden_sources(directory: &Path) {
     }
 }
 
-/// Returns the vars plugins that Ansible would run for the playbook or role in `directory`, and that
-/// `engine` does not implement.
-pub fn unsupported_vars_plugins(directory: &Path) -> Vec<Cause> {
-    let setting = |variable, key| {
-        first_configured_value(&[Env(variable), Ini("defaults", key)]).unwrap_or_default()
-    };
-    let search_path = setting("ANSIBLE_VARS_PLUGINS", "vars_plugins");
-    let directories = search_path
-        .split_terminator(':')
-        .map(resolve_config_path)
-        .chain([directory.join("vars_plugins")]);
-    let files = directories
+/// Returns the Python vars plugins that a run of the playbook or role in `directory` would use.
+fn custom_vars_plugins(directory: &Path) -> Vec<Cause> {
+    let configured = search::configured_directories().into_iter().flatten();
+    let files = configured
+        .chain([directory.join(search::DIRECTORY_NAME)])
         .filter(|directory| confinement::may_read(directory))
-        .flat_map(|directory| directory.read_dir().into_iter().flatten().flatten())
-        .map(|entry| entry.path())
-        .filter(|path| {
-            path.extension().is_some_and(|extension| extension == "py")
-                && !path.ends_with("__init__.py")
-                && !must_be_enabled(path)
-        });
-    let mut causes: Vec<Cause> =
-        files.map(|file| Cause::of_file(CauseKind::VarsPlugin, &file)).collect();
-    let mut enabled = split_list(&setting("ANSIBLE_VARS_ENABLED", "vars_plugins_enabled"));
-    enabled.retain(|name| !BUILT_IN_PLUGINS.contains(&name.rsplit('.').next().unwrap_or(name)));
-    causes.extend(enabled.into_iter().map(|name| Cause::new(CauseKind::VarsPlugin, name)));
-    causes
-}
-
-/// Returns true if a vars plugin declares that it runs only if `vars_plugins_enabled` lists it.
-fn must_be_enabled(plugin: &Path) -> bool {
-    let is_declaration = |line: &str| {
-        line.split_once('=').is_some_and(|(name, value)| {
-            matches!(name.trim(), "REQUIRES_ENABLED" | "REQUIRES_WHITELIST")
-                && value.trim() == "True"
-        })
-    };
-    std::fs::read_to_string(plugin).is_ok_and(|text| text.lines().any(is_declaration))
+        .flat_map(|directory| search::files_in(&directory))
+        .filter(|file| !search::must_be_enabled(file));
+    let enabled = search::enabled_names().into_iter().filter(|name| !search::is_built_in(name));
+    files
+        .map(|file| Cause::of_file(CauseKind::VarsPlugin, &file))
+        .chain(enabled.map(|name| Cause::new(CauseKind::VarsPlugin, name)))
+        .collect()
 }
 
 fn ignored_variable_files(directory: &Path) -> Vec<Cause> {

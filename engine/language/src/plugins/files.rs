@@ -42,7 +42,8 @@ pub fn add_base_dir(base: &Path) {
     with_registry(|registry| {
         if !registry.base_dirs.contains(&base) {
             registry.generation += usize::from(
-                Kind::ALL.iter().any(|kind| base.join(plugin_dir_name(*kind)).is_dir()),
+                Kind::ALL.iter().any(|kind| base.join(plugin_dir_name(*kind)).is_dir())
+                    || base.join(crate::vars_plugin_search::DIRECTORY_NAME).is_dir(),
             );
             registry.base_dirs.push(base);
         }

@@ -171,7 +171,7 @@ class StandIns:
         above, _, last = name.rpartition('.')
         if above == 'ansible.plugins.action':
             return 'from ansible.plugins.action import native\nActionModule = native(%r)\n' % last, False
-        return self.sources.get(name)
+        return ('', True) if name == 'ansible.inventory' else self.sources.get(name)
 
     def create_module(self, spec):
         return None
@@ -542,6 +542,9 @@ def done(word, kind, path, name=None, args=(), named=None):
         return list(functions(kind, module))
     if kind == 'lookup':
         return lookup(module, args, named)
+    if kind == 'vars':
+        from engine_vars import get_vars
+        return get_vars(module, named)
     if kind == 'action':
         from ansible.plugins.action import carried_out
         return carried_out(module, named)

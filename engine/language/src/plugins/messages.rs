@@ -17,6 +17,11 @@ pub(super) fn fork_request(path: &Path) -> Json {
     json!(["fork", Kind::Action.as_str(), path.to_string_lossy()])
 }
 
+/// Builds the request that runs a vars plugin.
+pub(super) fn vars_request(path: &Path, query: &Value) -> Json {
+    json!(["call", "vars", path.to_string_lossy(), "", [], encode_value(query)])
+}
+
 /// Builds the request that runs a plugin with these arguments.
 pub(super) fn call_request(
     plugin: &Plugin,

@@ -18,11 +18,15 @@ use std::sync::{Mutex, PoisonError};
 
 /// The Python side of the protocol. It is sent as the first line of the process's input.
 const SCRIPT: &str = include_str!("helper.py");
-/// The Python modules that the script imports, by name.
-const SCRIPT_MODULES: [(&str, &str); 4] = [
+/// The Python modules that only the script and its plugins import, by name.
+const SCRIPT_MODULES: [(&str, &str); 8] = [
+    ("ansible.inventory.group", "from engine_vars import Group\n"),
+    ("ansible.inventory.host", "from engine_vars import Host\n"),
+    ("ansible.plugins.vars", "from engine_vars import BaseVarsPlugin\n"),
     ("engine_fork", include_str!("helper/fork.py")),
     ("engine_loaders", include_str!("helper/loaders.py")),
     ("engine_objects", include_str!("helper/objects.py")),
+    ("engine_vars", include_str!("helper/vars.py")),
     ("engine_views", include_str!("helper/views.py")),
 ];
 /// Bootstrap code that reads that line unbuffered, so that it consumes no further input.

@@ -26,6 +26,7 @@ pub struct ResultLayout {
     indentation: usize,
     yaml_width: usize,
     pub(super) diff_context: usize,
+    has_text_sections: bool,
 }
 
 impl Default for ResultLayout {
@@ -42,7 +43,14 @@ impl ResultLayout {
             indentation,
             yaml_width: yaml_width.unwrap_or(usize::MAX),
             diff_context: plan::unified_diff::CONTEXT_LINES,
+            has_text_sections: false,
         }
+    }
+
+    /// Selects the layout of the `debug` callback, which prints output and messages as plain text.
+    #[doc(hidden)]
+    pub fn with_text_sections(self, has_text_sections: bool) -> ResultLayout {
+        ResultLayout { has_text_sections, ..self }
     }
 
     /// Sets the number of unchanged lines around each change in a diff.
@@ -93,7 +101,26 @@ pub(super) fn format_result_suffix(
     let has_diagnostic = result.problem.is_some();
     let multiline =
         is_always_shown && !is_loop_result && !(debug && has_diagnostic) || style.verbosity > 2;
-    format!(" => {}", style.format_result(layout, map, multiline))
+    let sections =
+        if layout.has_text_sections { take_text_sections(&mut map) } else { String::new() };
+    format!(
+        " => {}{sections}",
+        style.format_result(layout, map, multiline || layout.has_text_sections)
+    )
+}
+
+/// Removes a result's output and message, and returns them as sections with headings.
+fn take_text_sections(map: &mut Map) -> String {
+    let mut sections = Vec::new();
+    for name in ["stdout", "stderr", "msg", "module_stdout", "module_stderr"] {
+        map.shift_remove(format!("{name}_lines").as_str());
+        let text = map.shift_remove(name).map(|value| value.to_string()).unwrap_or_default();
+        if !text.is_empty() {
+            let text = terminal::escape::escape_multiline(&text);
+            sections.push(format!("\n\n{}:\n\n{text}", name.to_uppercase()));
+        }
+    }
+    sections.join("\n")
 }
 
 impl Style {

@@ -9,6 +9,9 @@ use sha2::{Digest, Sha256};
 use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 
+/// The field of an event that only Python callbacks receive.
+pub(super) const DETAILS_FIELD: &str = "details";
+
 /// An event in ansible-runner's format.
 #[derive(Debug)]
 pub struct JobEvent {
@@ -42,6 +45,8 @@ struct State {
     playbook_uuid: String,
     /// The host patterns of plays, by play name.
     patterns: HashMap<String, String>,
+    /// The variables and files of the current play.
+    play_details: Json,
     /// The fields added to every event of the current play.
     play_fields: Map<String, Json>,
     /// The UUIDs of the current play's tasks, and the tasks that have started.
@@ -99,6 +104,11 @@ impl JobEvents {
     /// events.
     pub(crate) fn set_play_patterns(&self, patterns: HashMap<String, String>) {
         lock(&self.state).patterns = patterns;
+    }
+
+    /// Stores the description of the play that starts next.
+    pub(crate) fn set_play_details(&self, details: Json) {
+        lock(&self.state).play_details = details;
     }
 
     /// Returns a new version 4 UUID.
@@ -181,6 +191,13 @@ impl JobEvents {
         let uuid = if is_first { data["task_uuid"].clone() } else { json!(self.new_uuid()) };
         data.insert("uuid".into(), uuid);
         data.insert("name".into(), json!(task.name));
+        let tags = task.task.iter().flat_map(|task| &task.keywords.tags);
+        let tags: Vec<&str> = tags
+            .filter_map(|tag| tag.as_str())
+            .flat_map(|tags| tags.split(','))
+            .map(str::trim)
+            .collect();
+        data.insert(DETAILS_FIELD.into(), json!({"tags": tags}));
         data.insert("is_conditional".into(), json!(task.handler));
         self.emit_event("playbook_on_task_start", Json::Object(data), print_output);
     }
@@ -208,9 +225,10 @@ impl JobEvents {
             state.play_fields =
                 play.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         }
+        let details = lock(&self.state).play_details.clone();
         self.emit_event(
             "playbook_on_play_start",
-            json!({"uuid": uuid, "name": play, "pattern": pattern}),
+            json!({"uuid": uuid, "name": play, "pattern": pattern, DETAILS_FIELD: details}),
             print_output,
         );
     }
@@ -237,6 +255,7 @@ impl JobEvents {
             }
             Event::ItemDone { task, host, result } => {
                 print_heading(task);
+                self.emit_diff(task, host, result);
                 self.emit_host_event(
                     &format!("runner_item_on_{}", status_suffix(result)),
                     task,
@@ -264,6 +283,7 @@ impl JobEvents {
                         || {},
                     );
                 }
+                self.emit_diff(task, host, result);
                 let mut data = result_fields(result);
                 data.insert("remote_addr".into(), json!(host));
                 data.insert("start".into(), json!(lock(&self.state).task_start_times.remove(host)));
@@ -283,6 +303,14 @@ impl JobEvents {
             }
             // Anything else is plain output without a job event.
             _ => print_output(),
+        }
+    }
+
+    /// Emits `runner_on_file_diff` if a result has a diff.
+    fn emit_diff(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
+        if let Some(diff) = result.value.get("diff").filter(|_| result.status == Status::Ok) {
+            let data = Map::from_iter([("diff".to_owned(), diff.to_json())]);
+            self.emit_host_event("runner_on_file_diff", task, host, data, || {});
         }
     }
 
@@ -377,7 +405,10 @@ fn status_suffix(result: &TaskResult) -> &'static str {
 
 /// Returns event data with the task's return value, which holds no secrets, under `res`.
 fn result_fields(result: &TaskResult) -> Map<String, Json> {
-    Map::from_iter([("res".to_owned(), result.value.to_json())])
+    Map::from_iter([
+        ("res".to_owned(), result.value.to_json()),
+        (DETAILS_FIELD.to_owned(), json!({"delegate": result.delegate})),
+    ])
 }
 
 /// Passes an event to all listeners, nested so that the first wraps the others and `print_output`

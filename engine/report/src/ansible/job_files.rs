@@ -3,7 +3,7 @@
 //! plugin, `awx_display`. Each event is a file in that directory, and the event's output is
 //! enclosed in two markers that are invisible on a terminal.
 
-use super::job_events::{JobEvent, Listener, now};
+use super::job_events::{DETAILS_FIELD, JobEvent, Listener, now};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use language::unstable::setting;
@@ -61,6 +61,7 @@ impl Listener for JobFiles {
     /// Handles a job event: writes its file, and prints its output between two markers.
     fn hear(&self, event: &JobEvent, print_output: &mut dyn FnMut()) {
         let mut data = event.data.clone();
+        data.retain(|name, _| name != DETAILS_FIELD);
         if let Some(arguments) = data.get_mut("task_args").filter(|_| !self.includes_arguments) {
             *arguments = json!("");
         }

@@ -1,5 +1,6 @@
 //! Runs one play: selects its hosts, splits them into batches, and walks the graph of each batch.
 
+mod description;
 pub(crate) mod handlers;
 pub(crate) mod hosts;
 pub(crate) mod include;
@@ -7,6 +8,7 @@ pub(crate) mod order;
 mod possible_hosts;
 pub(crate) mod prune_points;
 pub(crate) mod steps;
+mod strategy;
 
 use crate::apply::module::rules::needs_plan;
 use crate::apply::offline;
@@ -212,6 +214,7 @@ async fn run_selected(
         if !may_have_no_hosts && !is_limited_diff {
             run.warn(no_hosts_warning(run, &name, &pattern, &occurrence.play.hosts));
         }
+        run.observer.prepare_play(&|| description::describe(run, &*scope));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
     }
@@ -270,6 +273,7 @@ async fn run_selected(
         if is_partial && number == 0 {
             run.records.partial_plays.record(&name, &hosts, Some(steps.clone()));
         }
+        run.observer.prepare_play(&|| description::describe(run, &*scope));
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),
@@ -452,17 +456,7 @@ fn compile(
     let strategy = render_play_keyword(run, play.strategy.as_ref(), scope)?
         .map(|v| v.to_string())
         .or_else(|| run.options.strategy.clone());
-    let strategy = match strategy.as_deref().map(|s| s.rsplit('.').next().unwrap_or(s)) {
-        None | Some("linear") => Strategy::Linear,
-        Some("free" | "host_pinned") => Strategy::Free,
-        // A strategy plugin does not affect what tasks declare.
-        Some(_) if run.is_tolerant() => Strategy::Linear,
-        Some(other) => {
-            let error = Diagnostic::input(format!("unknown strategy `{other}`"));
-            let error = play.strategy.iter().fold(error, |e, n| e.at(n.place()));
-            return Err(vec![error.suggest_similar(other, ["linear", "free", "host_pinned"])]);
-        }
-    };
+    let strategy = strategy::select(run, strategy.as_deref(), play.strategy.as_ref())?;
     let mut dependency_index =
         Dependencies::for_play(run.inventory.dependencies(&run.fleet), &instance);
     dependency_index.index_variables(&expansion.steps);

@@ -154,8 +154,8 @@ impl Fleet {
     fn variables_of_groups(&self, pattern: Option<&Text>, cause: &Cause) -> Arc<HashSet<String>> {
         let find = || {
             cause.record();
-            let (playbook_vars, inventory) =
-                (read(&self.playbook_vars).clone(), read(&self.inventory));
+            let playbook_vars = read(&self.playbook_vars).clone();
+            let inventory = read(&self.inventory);
             let select = |group: &String| {
                 let is_possible = group.split('.').next() != Some("all")
                     && pattern.is_none_or(|pattern| may_name_group(&inventory, pattern, group));

@@ -1,6 +1,9 @@
 //! Ad hoc commands (`engine run` and `ansible`): runs one task on the hosts that match a pattern.
 
 use super::EXIT_OPTIONS_ERROR;
+use super::callbacks::{RunInfo, host_patterns, start_callbacks};
+use super::playbook::colour_mode;
+use super::plugin_guard::CallbackGuard;
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -10,6 +13,7 @@ use clap::Parser;
 use language::diagnostic::Diagnostic;
 use plan::event::{Observer, Observers};
 use playbook::accepts_free_form;
+use report::ansible::{AnsibleOutput, Console, JobEvents, Style};
 use report::minimal::MinimalOutput;
 use report::tree::Tree;
 use run::apply::Run;
@@ -153,24 +157,44 @@ impl AdHocOptions {
         session: &Session,
         output: MinimalOutput,
         tree: Option<&Path>,
+        (events, guard): (Option<JobEvents>, CallbackGuard),
     ) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
-        let output = output.with_diff_context(Config::read().diff_context());
-        let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(output)];
+        let config = Config::read();
+        let output = output.with_diff_context(config.diff_context());
+        let mut observers: Vec<Arc<dyn Observer>> = Vec::new();
+        let mut event_output = None;
+        if events.is_some() {
+            let full =
+                AnsibleOutput::new(Style::default(), Console::default(), colour_mode(&config));
+            let full = Arc::new(full.with_events(events).with_results_only(output));
+            observers.push(full.clone());
+            event_output = Some(full);
+        } else {
+            observers.push(Arc::new(output));
+        }
         if let Some(directory) = tree.filter(|_| !self.list_hosts) {
             observers.push(Arc::new(Tree::of(directory).map_err(|error| vec![*error])?));
         }
-        let run = session.new_run(!self.check, Arc::new(Observers(observers)))?;
+        let run = session.new_guarded_run(!self.check, Arc::new(Observers(observers)), &guard)?;
         if self.list_hosts {
             let hosts = session.selected_hosts(&self.pattern)?;
             let lines: String = hosts.iter().map(|h| format!("    {h}\n")).collect();
             print(&format!("  hosts ({}):\n{lines}", hosts.len()));
             return Ok(None);
         }
+        if let Some(output) = &event_output {
+            output.set_host_patterns(|| host_patterns(&run, &session.playbooks));
+        }
         let outcome = runtime()?.block_on(async {
             let outcome = run.run_playbooks(&session.playbooks).await;
             run.remotes.close().await;
             outcome
         });
+        if let Some(output) = &event_output {
+            let counts = run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts));
+            output.print_recap(&counts.collect::<Vec<_>>());
+        }
+        guard.check()?;
         crate::cli::rules::report_if_rejected(&run, outcome)?;
         Ok(Some(run))
     }
@@ -201,7 +225,12 @@ impl RunTask {
         let output = MinimalOutput::new(one_line, diff);
         Ok(self
             .options
-            .execute(&session, if one_line { output } else { output.with_live_output() }, None)?
+            .execute(
+                &session,
+                if one_line { output } else { output.with_live_output() },
+                None,
+                Default::default(),
+            )?
             .map_or(language::diagnostic::EXIT_DONE, |run| crate::cli::plan::run_exit_code(&run)))
     }
 }
@@ -292,7 +321,33 @@ impl AdHoc {
             &session,
             MinimalOutput::new(one_line, self.options.diff),
             self.tree.as_deref(),
+            self.start_callbacks(&config, &session),
         )
+    }
+
+    /// Starts the callbacks if `bin_ansible_callbacks` is set, as ansible-runner does.
+    fn start_callbacks(
+        &self,
+        config: &Config,
+        session: &Session,
+    ) -> (Option<JobEvents>, CallbackGuard) {
+        let setting =
+            config.flag("ANSIBLE_LOAD_CALLBACK_PLUGINS", "defaults", "bin_ansible_callbacks");
+        if setting != Some(true) || self.options.list_hosts {
+            return Default::default();
+        }
+        let run_info = RunInfo {
+            playbook: self.playbook_dir.clone().unwrap_or_default().join("__adhoc_playbook__"),
+            verbosity: self.options.connection.verbose,
+            colour: colour_mode(config).colour,
+            arguments: json!({
+                "args": self.options.pattern, "check": self.options.check, "diff": self.options.diff,
+                "module_name": self.module(config), "module_args": self.args(config),
+                "subset": self.options.hosts.limit, "inventory": self.options.hosts.inventory,
+            }),
+            may_replace_stdout: true,
+        };
+        start_callbacks(config, &run_info, || session.callback_variables())
     }
 
     /// Builds the playbook task as JSON from a module and its `-a` string, adding `async` and

@@ -2,11 +2,12 @@
 //! directory.
 
 use super::doc::plugin_options;
-use super::plugin_guard::{CONTINUE_HINT, CallbackGuard, ignores_plugin_errors};
+use super::plugin_guard::{CallbackGuard, ignores_plugin_errors};
 use crate::cli::setup::config::Config;
+use crate::cli::setup::unsupported::unsupported_setting_error;
 use inventory::{Inventory, Var};
 use language::diagnostic::Diagnostic;
-use language::unstable::offline::unsupported_vars_plugins;
+use language::unstable::vars_plugins::{CONTINUE_HINT, missing_plugin};
 use playbook::library;
 use report::ansible::JobEvents;
 use report::listeners::{
@@ -119,13 +120,17 @@ pub(crate) fn start_callbacks(
     (JobEvents::start_with_listeners(&run_info.playbook.display().to_string(), listeners), guard)
 }
 
-/// Fails if Ansible would run a plugin that may change the result, and `engine` would not: a vars
-/// plugin, or a callback of a role or of another playbook than the first. The playbooks and their
-/// roles must have been loaded.
+/// Fails if a plugin or setting that may change the result would have no effect, such as a callback
+/// of a role or of another playbook than the first. The playbooks and their roles must have been
+/// loaded.
 pub(crate) fn require_supported_plugins(playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
     let (config, bases) = (Config::read(), language::plugins::base_dirs());
-    if let Some(plugin) = bases.iter().flat_map(|base| unsupported_vars_plugins(base)).next() {
-        let error = Diagnostic::input(format!("the vars plugin `{}` cannot run", plugin.name));
+    if let Some(error) = unsupported_setting_error(&config) {
+        return Err(vec![error.hint(CONTINUE_HINT)]);
+    }
+    if let Some(name) = missing_plugin() {
+        let error =
+            Diagnostic::input(format!("the vars plugin `{name}` is enabled, but not installed"));
         let error = error.note("tasks would use other values for the variables that it sets");
         return Err(vec![error.hint(CONTINUE_HINT)]);
     }

@@ -338,7 +338,7 @@ fn open_console(config: &Config) -> Console {
 }
 
 /// Returns the colour mode, based on the terminal and the configuration.
-fn colour_mode(config: &Config) -> Paint {
+pub(super) fn colour_mode(config: &Config) -> Paint {
     let forbidden = config.flag("ANSIBLE_NOCOLOR", "defaults", "nocolor") == Some(true);
     let forced = config.flag("ANSIBLE_FORCE_COLOR", "defaults", "force_color") == Some(true);
     Paint { colour: !forbidden && (forced || Paint::stdout().colour) }
@@ -396,5 +396,9 @@ fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
             ));
         }
     };
-    Ok(ResultLayout::new(indentation.into(), width).with_diff_context(config.diff_context()))
+    let callback = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback");
+    let is_debug = matches!(callback.as_deref(), Some("debug" | "ansible.posix.debug"));
+    Ok(ResultLayout::new(indentation.into(), width)
+        .with_text_sections(is_debug)
+        .with_diff_context(config.diff_context()))
 }

@@ -3,12 +3,10 @@
 use crate::cli::setup::config::Config;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
+use language::unstable::vars_plugins::CONTINUE_HINT;
 use report::listeners::StopRun;
 use run::apply::Run;
 use std::sync::{Arc, Mutex, Weak};
-
-pub(super) const CONTINUE_HINT: &str = "to run without the plugin's effect, which may change more than \
-    Ansible would, set `ENGINE_IGNORE_PLUGIN_ERRORS=true`";
 
 /// Returns true if runs continue regardless of their plugins.
 pub(crate) fn ignores_plugin_errors(config: &Config) -> bool {

@@ -13,6 +13,19 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use terminal::output::eprint;
 
+/// The names that [`main`] accepts.
+pub(super) const NAMES: [&str; 9] = [
+    "ansible",
+    "ansible-config",
+    "ansible-console",
+    "ansible-doc",
+    "ansible-galaxy",
+    "ansible-inventory",
+    "ansible-playbook",
+    "ansible-pull",
+    "ansible-vault",
+];
+
 /// Encrypt and decrypt files and values, with the options of `ansible-vault`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-vault", version = version(), max_term_width = 100)]
@@ -50,7 +63,7 @@ pub(crate) fn main() -> Option<ExitCode> {
     let name = name.file_name()?.to_str()?;
     // The version depends on the configuration, which is otherwise read after the options.
     if name.starts_with("ansible")
-        && std::env::args_os().any(|word| word == "--version" || word == "-V")
+        && super::is_version_requested()
         && let Err(error) = Config::read().core_version()
     {
         eprint(&format!("[ERROR]: {}\n", format_error(&error)));

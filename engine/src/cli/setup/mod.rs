@@ -9,4 +9,4 @@ pub(crate) mod playbooks;
 pub(crate) mod runtime;
 pub(crate) mod session;
 mod settings;
-mod unsupported;
+pub(crate) mod unsupported;

@@ -80,7 +80,7 @@ pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagno
 }
 
 /// Returns the directory to use as the playbook directory: the option, then the `playbook_dir`
-/// setting, then the current directory.
+/// setting, then the current directory. The plugins of the first two become available.
 pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
     let config = Config::read();
     let configured =
@@ -88,6 +88,7 @@ pub(crate) fn playbook_directory(option: Option<&Path>) -> PathBuf {
     option
         .map(Path::to_path_buf)
         .or_else(configured)
+        .inspect(|directory| language::plugins::add_base_dir(directory))
         .or_else(|| std::env::current_dir().ok())
         .unwrap_or_default()
 }

@@ -1,4 +1,5 @@
-//! Ansible settings that are not supported. A single warning lists those that the user has set.
+//! Ansible settings that are not supported. A single warning lists those that the user has set, and
+//! those that would silently change a result also stop runs.
 
 use super::config::Config;
 use language::diagnostic::Diagnostic;
@@ -12,6 +13,8 @@ struct UnsupportedSetting {
     actual_behaviour: &'static str,
     /// Values that match this behaviour and need no warning.
     supported_values: &'static [&'static str],
+    /// True if ignoring the setting could give tasks other values, without an error.
+    changes_results: bool,
 }
 
 const fn unsupported(
@@ -20,7 +23,14 @@ const fn unsupported(
     variable: &'static str,
     actual_behaviour: &'static str,
 ) -> UnsupportedSetting {
-    UnsupportedSetting { section, key, variable, actual_behaviour, supported_values: &[] }
+    UnsupportedSetting {
+        section,
+        key,
+        variable,
+        actual_behaviour,
+        supported_values: &[],
+        changes_results: false,
+    }
 }
 
 /// Settings that only affect Ansible's internals, such as `pipelining`, are omitted because
@@ -80,6 +90,7 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
     },
     UnsupportedSetting {
         supported_values: &["top"],
+        changes_results: true,
         ..unsupported(
             "defaults",
             "playbook_vars_root",
@@ -87,27 +98,9 @@ const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
             "variables are read from the directory of the top-level playbook",
         )
     },
-    unsupported(
-        "defaults",
-        "vars_plugins",
-        "ANSIBLE_VARS_PLUGINS",
-        "vars plugins do not run, so their variables are not set",
-    ),
-    UnsupportedSetting {
-        supported_values: &[
-            "host_group_vars",
-            "ansible.builtin.host_group_vars",
-            "community.sops.sops",
-        ],
-        ..unsupported(
-            "defaults",
-            "vars_plugins_enabled",
-            "ANSIBLE_VARS_ENABLED",
-            "variables come from inventories, `group_vars/` and `host_vars/`",
-        )
-    },
     UnsupportedSetting {
         supported_values: &[".yml", ".yaml", ".json"],
+        changes_results: true,
         ..unsupported(
             "defaults",
             "yaml_valid_extensions",
@@ -155,4 +148,13 @@ pub(super) fn unsupported_settings_warning(config: &Config) -> Option<Diagnostic
         warning.note(format!("`{}`: {}", setting.key, setting.actual_behaviour))
     });
     (!configured.is_empty()).then_some(with_notes)
+}
+
+/// Returns the error for a configured setting that a run cannot ignore.
+pub(crate) fn unsupported_setting_error(config: &Config) -> Option<Diagnostic> {
+    let setting = UNSUPPORTED_SETTINGS
+        .iter()
+        .find(|setting| setting.changes_results && setting.has_unsupported_value(config))?;
+    let error = Diagnostic::input(format!("this value of `{}` is not supported", setting.key));
+    Some(error.note("tasks could get other variables than with Ansible"))
 }

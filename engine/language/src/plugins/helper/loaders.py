@@ -60,16 +60,20 @@ def run_lookup(name: str, terms: Sequence[Any], variables: Mapping[str, Any] | N
     return program.ask('render', '{{ query(' + ', '.join(arguments) + ') }}', {**added_variables(variables or {}), **values}, {})
 
 
-def real_lookup(path: str, **named: Any) -> Any:
-    """Returns the lookup in a file as Ansible loads it, with its documented options; None if Ansible does not find that file."""
-    loader = importlib.import_module(LOADER_MODULE).lookup_loader
+def plugin_name(loader: Any, path: str) -> str:
+    """Makes a file available to one of Ansible's loaders, and returns its name there."""
     _, is_in_collection, inside = path[:-len('.py')].rpartition('/ansible_collections/')
     if is_in_collection:
         parts = inside.split('/')
-        name = '.'.join(parts[:2] + parts[4:])
-    else:
-        name = os.path.basename(inside)
-        loader.add_directory(os.path.dirname(path))
+        return '.'.join(parts[:2] + parts[4:])
+    loader.add_directory(os.path.dirname(path))
+    return os.path.basename(inside)
+
+
+def real_lookup(path: str, **named: Any) -> Any:
+    """Returns the lookup in a file as Ansible loads it, with its documented options; None if Ansible does not find that file."""
+    loader = importlib.import_module(LOADER_MODULE).lookup_loader
+    name = plugin_name(loader, path)
     found = loader.find_plugin(name)
     return real_lookup_loader.get(name, **named) if found and os.path.samefile(found, path) else None
 

@@ -18,6 +18,7 @@ COLOURS = {
     'bright gray': '0;37', 'dark gray': '1;30', 'bright red': '1;31', 'bright green': '1;32', 'bright yellow': '1;33', 'bright blue': '1;34',
     'bright purple': '1;35', 'bright magenta': '1;35', 'bright cyan': '1;36', 'white': '1;37', 'normal': '0',
 }
+AD_HOC_PLAYBOOK = '__adhoc_playbook__'
 # What all callbacks for standard output may ask for without documenting it.
 USUAL_OPTIONS = {
     'display_skipped_hosts': True, 'display_ok_hosts': True, 'display_failed_stderr': False, 'show_custom_stats': False,
@@ -149,6 +150,13 @@ class Playbook(Named):
 
 
 class VariableManager(Named):
+    def get_vars(self, play: object = None, host: object = None, task: object = None, *args: object, **named: object) -> dict[str, Any]:
+        if host or task or not play:
+            return super().get_vars()
+        return {**self._play_vars, 'vars': dict(self._play_vars)}
+
+
+class DataLoader(Named):
     pass
 
 
@@ -168,9 +176,9 @@ class Group(Named):
 
 class Task(Named):
     def __init__(self, data: Event) -> None:
-        role = data.get('role')
+        role, tags = data.get('role'), data.get('details', {}).get('tags', [])
         super().__init__(
-            data.get('task', ''), action=data.get('task_action'), resolved_action=data.get('resolved_action'), args={}, vars={}, tags=[],
+            data.get('task', ''), action=data.get('task_action'), resolved_action=data.get('resolved_action'), args={}, vars={}, tags=tags,
             when=[], loop=None, no_log=False, async_val=0, _uuid=data.get('task_uuid'), _path=data.get('task_path'),
             _role=Named(role, _role_name=role, _role_path=None) if role else None)
 
@@ -189,7 +197,10 @@ class Play(Named):
         variables = about.get('variables', {})
         groups = {name: Group(name, vars=values) for name, values in variables.get('groups', {}).items()}
         extra_vars = variables.get('extra', {})
-        self._variable_manager = VariableManager('', extra_vars=extra_vars, _extra_vars=extra_vars, _inventory=Inventory('', groups=groups))
+        details = data.get('details') or {}
+        self._variable_manager = VariableManager(
+            '', extra_vars=extra_vars, _extra_vars=extra_vars, _inventory=Inventory('', groups=groups), _play_vars=details.get('variables', {}))
+        self._loader = DataLoader('', _FILE_CACHE={os.path.abspath(path): None for path in details.get('files', []) if os.path.isfile(path)})
 
     def __getattr__(self, name: str) -> Any:
         empty: dict[str, Any] = {'vars': {}, 'roles': []}
@@ -211,6 +222,7 @@ class Result:
     def __init__(self, data: Event) -> None:
         self.host = self._host = Host(data.get('host', ''))
         self.task = self._task = task_of(data)
+        self.task.delegate_to = data.get('details', {}).get('delegate')
         self.result = self._result = dict(data.get('res') or {})
         self.task_fields = self._task_fields = {
             'name': self.task.name, 'action': self.task.action, 'args': {}, 'ignore_errors': data.get('ignore_errors', False)}
@@ -520,7 +532,8 @@ def event(name: str, data: Event, load: Callable[[str, str], Any]) -> None:
     """Tells plugins of an event, as ansible-runner names it."""
     if name == 'playbook_on_start':
         path = os.path.abspath(data.get('playbook') or '')
-        call('v2_playbook_on_start', Playbook(path, _file_name=path, _basedir=os.path.dirname(path)))
+        file_name = AD_HOC_PLAYBOOK if path.endswith(AD_HOC_PLAYBOOK) else path
+        call('v2_playbook_on_start', Playbook(path, _file_name=file_name, _basedir=os.path.dirname(path)))
     elif name == 'playbook_on_play_start':
         tasks.clear()
         play = Play(data)

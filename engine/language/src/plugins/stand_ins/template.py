@@ -2,8 +2,12 @@
 from __main__ import Templar  # noqa: F401
 
 
+class TrustedText(str):
+    """A string that a plugin has marked as a template."""
+
+
 def trust_as_template(value):
-    return value
+    return TrustedText(value) if isinstance(value, str) else value
 
 
 def is_trusted_as_template(value):

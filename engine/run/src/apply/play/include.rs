@@ -121,6 +121,7 @@ fn add_groups(
         }
         fragments.push((expansion.steps, members.as_slice().into()));
     }
+    run.fleet.run_new_vars_plugins();
     for ((request, members), (steps, _)) in groups.iter().zip(&fragments) {
         lock(&batch.outline).add_included(step, request.item_index, steps, members);
     }
