@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the project's roles and collections.
-set -euo pipefail
+# With `-u`, the Bash 3.2 of macOS rejects empty arrays.
+set -eo pipefail
 
 # Unlike a diff, the installation is not sandboxed, and these events give a fork's files the repository's secrets and caches.
 if [ "$COMMAND" = diff ] && [[ $GITHUB_EVENT_NAME =~ ^(pull_request_target|workflow_run|issue_comment)$ ]]; then
@@ -30,9 +31,9 @@ if [ "$REQUIREMENTS" = auto ]; then
   for file in {,roles/,collections/}requirements.{yml,yaml}; do
     if [ -f "$file" ]; then files+=("$file"); fi
   done
-  mapfile -t other_files < <(find_requirements | grep -vxE '(roles/|collections/)?requirements\.ya?ml')
+  while IFS= read -r file; do other_files+=("$file"); done < <(find_requirements | grep -vxE '(roles/|collections/)?requirements\.ya?ml')
 else
-  mapfile -t files < <(grep . <<<"$REQUIREMENTS")
+  while IFS= read -r file; do files+=("$file"); done < <(grep . <<<"$REQUIREMENTS")
 fi
 
 if [ "$COMMAND" = plan ] || [ "$COMMAND" = apply ]; then
