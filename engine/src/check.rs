@@ -91,15 +91,16 @@ pub fn check(
     let is_all_readable = unreadable.is_empty();
     let mut undefined_names: Vec<String> = Vec::new();
     for VariableUse { name, location, conditional, .. } in walker.variable_usage.undefined() {
-        let is_misspelt =
-            || offline::intended_name(&name, walker.variable_usage.defined()).is_some();
+        let fact = run::vars::fact_names::intended_variable(&name);
+        let known_names = || walker.variable_usage.defined().chain(fact.as_deref());
+        let is_misspelt = || offline::intended_name(&name, known_names()).is_some();
         if !(all_names_known && (is_all_readable || is_misspelt())) {
             undefined_names.push(name);
             continue;
         }
         let undefined = Diagnostic::input(format!("the variable `{name}` is not defined anywhere"))
             .at(&location);
-        let mut undefined = undefined.suggest_similar(&name, walker.variable_usage.defined());
+        let mut undefined = undefined.suggest_similar(&name, known_names());
         if undefined.hints.is_empty() {
             undefined =
                 undefined.hint("if you set it with `-e` when applying, pass the same `-e` here");

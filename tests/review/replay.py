@@ -28,7 +28,8 @@ from pathlib import Path
 
 MAX_CHANGED_FILES = 12
 RELEVANT_PATH = re.compile(
-    r"(^|/)(roles|group_vars|host_vars|vars|templates|inventory|inventories)/|(^|/)(hosts|inventory)(\.(ini|ya?ml))?$"
+    r"(^|/)(roles|group_vars|host_vars|vars|templates|inventory|inventories)/|^(tasks|defaults|handlers)/"
+    r"|(^|/)(hosts|inventory)(\.(ini|ya?ml))?$"
 )
 
 
@@ -65,16 +66,19 @@ def clone_as_branch(repository: Path, commit: str, scratch: Path) -> Path:
     return clone
 
 
-def replay(engine: Path, repository: Path, commit: str, output: Path, timeout_seconds: float) -> Result:
+def replay(engine: Path, repository: Path, commit: str, output: Path, timeout_seconds: float, dependencies: Path | None) -> Result:
     output.mkdir(parents=True, exist_ok=True)
     (output / "git.diff").write_text(git(repository, "show", "--stat", "--patch", commit), encoding="utf-8")
     reports = {"markdown": output / "report.md", "json": output / "report.json"}
     for path in reports.values():
         path.unlink(missing_ok=True)
     with tempfile.TemporaryDirectory() as scratch, (output / "report.txt").open("wb") as text:
+        clone = clone_as_branch(repository, commit, Path(scratch))
+        if dependencies:
+            shutil.copytree(dependencies, clone, symlinks=True, dirs_exist_ok=True)
         process = subprocess.Popen(
             [str(engine), "diff", *(f"--report={name}={path}" for name, path in reports.items())],
-            cwd=clone_as_branch(repository, commit, Path(scratch)),
+            cwd=clone,
             env={"PATH": os.environ["PATH"], "HOME": tempfile.mkdtemp(dir=scratch), "TMPDIR": scratch},
             stdin=subprocess.DEVNULL,
             stdout=text,
@@ -106,6 +110,7 @@ def main() -> int:
     parser.add_argument("--count", type=int, default=8, help="commits per repository (default: %(default)s)")
     parser.add_argument("--commit", action="append", help="replay this commit instead (repeatable)")
     parser.add_argument("--timeout", type=float, default=300, metavar="SECONDS", help="time limit per commit (default: %(default)s)")
+    parser.add_argument("--dependencies", type=Path, metavar="DIRECTORY", help="copy this tree of installed roles into each clone")
     parser.add_argument("--list", action="store_true", help="only print the selected commits")
     options = parser.parse_args()
     engine = Path(shutil.which(options.engine) or options.engine).resolve()
@@ -123,7 +128,7 @@ def main() -> int:
             if options.list:
                 print(name)
                 continue
-            result = replay(engine, repository, commit, options.output.resolve() / name, options.timeout)
+            result = replay(engine, repository, commit, options.output.resolve() / name, options.timeout, options.dependencies)
             results.append(result)
             usage = f"{result.cpu_seconds:7.2f} CPU s {result.memory_mib:5} MiB" if result.has_report else "  no report"
             print(f"{name:32} exit {result.exit_code:<3}{usage}", flush=True)

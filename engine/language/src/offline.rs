@@ -19,12 +19,13 @@ pub use cause::{Cause, CauseKind};
 pub use checkout::{
     deployed_root, is_in_repository, is_private, locate_project_file, relocate, set_checkout,
 };
-pub use findings::{FileUse, Findings, Mistake, UnevaluatedTask};
+pub use findings::{ExpectedTask, FileUse, Findings, Mistake, UnevaluatedTask};
 pub(crate) use ignore_rules::matches_wildcards;
 pub use recorder::{
-    causes, findings, mistakes, record_file, record_handler, record_mistake, record_read,
-    record_task, record_unevaluated, record_unselected, record_variable, record_variable_directory,
-    record_warning, tolerate, without_use,
+    causes, findings, mistakes, record_evaluated_task, record_expected_task, record_file,
+    record_handler, record_mistake, record_read, record_task, record_unevaluated,
+    record_unselected, record_variable, record_variable_directory, record_warning, tolerate,
+    without_use,
 };
 use std::sync::atomic::{AtomicBool, Ordering};
 pub use variables::{

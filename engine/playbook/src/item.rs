@@ -83,7 +83,7 @@ impl Reader<'_> {
 
     /// Parses one entry of a task list as a block or a task; `None`, with an error recorded, if it
     /// is neither.
-    fn parse_item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
+    pub(super) fn parse_item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
         if node.as_map().is_none() {
             let mut error = Diagnostic::input(format!(
                 "a task must be a dictionary, not {}",

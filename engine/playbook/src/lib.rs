@@ -22,6 +22,7 @@ mod table;
 mod task_action;
 #[cfg(test)]
 mod tests;
+pub mod walk;
 
 pub use task_action::action_arguments;
 pub use task_action::actions;

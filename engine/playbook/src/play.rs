@@ -50,15 +50,10 @@ impl Reader<'_> {
             );
             return None;
         }
-        let names = [
-            "import_playbook",
-            "ansible.builtin.import_playbook",
-            "ansible.legacy.import_playbook",
-        ];
         // `include` is the old name of `import_playbook`, unless the entry has `hosts` and so is a
         // play.
         let legacy_include = node.get("include").filter(|_| node.get("hosts").is_none());
-        if let Some(file) = names.iter().find_map(|name| node.get(name)).or(legacy_include) {
+        if let Some(file) = super::walk::imported_playbook(node).or(legacy_include) {
             if legacy_include.is_some() {
                 self.warn_removed_include(file, "import_playbook");
             }
@@ -78,7 +73,7 @@ impl Reader<'_> {
         self.parse_play(node).map(|play| PlayItem::Play(Arc::new(play)))
     }
 
-    fn parse_play(&mut self, node: &Node) -> Option<Play> {
+    pub(super) fn parse_play(&mut self, node: &Node) -> Option<Play> {
         self.check_keywords(node, Owner::Play);
         self.check_order(node);
         self.files.record_collections(node);

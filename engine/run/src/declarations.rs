@@ -27,6 +27,10 @@ use std::sync::Arc;
 
 /// The kind of the resource that stands for a source of variables that cannot be read.
 pub(crate) const UNREADABLE_VARIABLES_KIND: &str = "variables from";
+/// The origin of an unknown fact in a diff. It is the end of the fact's label.
+pub(crate) const UNRECORDED_FACT: &str = "a fact that no snapshot records";
+/// The kind of the resource that stands for an include whose file or role is unknown.
+pub(crate) const UNKNOWN_INCLUDE_KIND: &str = "include";
 
 /// How a declaration relates to others for the same resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

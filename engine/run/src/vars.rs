@@ -2,6 +2,7 @@
 
 mod cache;
 mod context;
+pub mod fact_names;
 mod facts;
 mod guesses;
 mod magic;

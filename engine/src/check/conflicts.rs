@@ -2,11 +2,11 @@
 //! first does not write. Both then change the file on every apply.
 
 use super::search::search_directories;
-use super::tasks::argument;
 use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
 use language::source::Source;
 use language::yaml::Node;
+use playbook::walk::argument;
 use playbook::{Task, short_name};
 use protocol::arguments::FromValue;
 

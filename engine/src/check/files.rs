@@ -3,10 +3,10 @@
 
 use super::known_values::{absolute, loop_variable, string_nodes};
 use super::search::{missing_file_error, record_if_private, search_directories};
-use super::tasks::argument;
 use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
 use language::yaml::{Data, Node};
+use playbook::walk::argument;
 use playbook::{Keywords, Task, short_name};
 use std::path::{Path, PathBuf};
 

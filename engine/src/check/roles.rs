@@ -2,11 +2,11 @@
 
 use super::known_values::ResolvedNames;
 use super::search::{data_files_below, parent_directory, substitute_known_directories};
-use super::tasks::argument;
 use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;
 use language::yaml::{Data, Node};
+use playbook::walk::argument;
 use playbook::{Role, RoleUse, Task, library};
 use run::graph::check::has_template;
 use std::collections::HashSet;
@@ -96,11 +96,11 @@ impl Checker<'_> {
     /// role's argument specs.
     pub(super) fn check_role_call(
         &mut self,
+        name: &Node,
         task: &Task,
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let Some(name) = argument(task, "name").or_else(|| argument(task, "role")) else { return };
         for role in self.load_roles(name, Some(task), task_scope, play_scope) {
             self.check_called_role(&role, name, task, task_scope, play_scope);
         }

@@ -10,6 +10,7 @@ use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
 use language::source::{Source, SourceLocation};
 use language::yaml::Node;
+use playbook::walk::{Inclusion, argument, inclusion};
 use playbook::{Item, Task, is_builtin_module, library, short_name, unknown_module_error};
 use protocol::arguments::FromValue;
 use run::graph::check::{
@@ -218,10 +219,8 @@ impl Checker<'_> {
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        match short_name(&task.action.module) {
-            "include_tasks" | "import_tasks" | "include" => {
-                let file = argument(task, "file").or(task.action.free_form.as_ref());
-                let Some(file) = file else { return };
+        match (inclusion(task), short_name(&task.action.module)) {
+            (Some(Inclusion::Tasks(file)), _) => {
                 let file_use = FileUse {
                     noun: "task file",
                     search_subdir: "tasks",
@@ -251,10 +250,12 @@ impl Checker<'_> {
                     self.check_task_file(file, task_scope, play_scope);
                 }
             }
-            "import_role" | "include_role" => self.check_role_call(task, task_scope, play_scope),
-            "include_vars" => self.check_include_vars(task, task_scope, play_scope),
-            "template" => self.check_template(task, task_scope, play_scope),
-            "copy" | "unarchive" | "assemble" | "script" | "patch" => {
+            (Some(Inclusion::Role(name)), _) => {
+                self.check_role_call(name, task, task_scope, play_scope)
+            }
+            (_, "include_vars") => self.check_include_vars(task, task_scope, play_scope),
+            (_, "template") => self.check_template(task, task_scope, play_scope),
+            (_, "copy" | "unarchive" | "assemble" | "script" | "patch") => {
                 self.check_source_file(task, task_scope, play_scope)
             }
             _ => {}
@@ -411,11 +412,6 @@ impl Checker<'_> {
             Err(error) => self.error(*error),
         }
     }
-}
-
-/// Returns a task's unrendered argument.
-pub(super) fn argument<'t>(task: &'t Task, name: &str) -> Option<&'t Node> {
-    task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node)
 }
 
 /// Returns a warning for an argument that the action accepts but ignores.

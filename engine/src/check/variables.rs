@@ -272,7 +272,7 @@ impl VariableUsage {
                 || MAGIC.contains(&name)
                 || BUILTIN_NAMES.contains(&name)
                 // Facts and connection variables.
-                || name.starts_with("ansible_")
+                || name.starts_with("ansible_") && run::vars::fact_names::intended_variable(name).is_none()
         };
         let required = self.required_names();
         let mut use_by_name: BTreeMap<&str, &VariableUse> = BTreeMap::new();

@@ -7,7 +7,6 @@ use super::search::{
     data_files_below, missing_file_error, parent_directory, search_directories,
     substitute_known_directories,
 };
-use super::tasks::argument;
 use super::variables::VariableUsage;
 use super::{Finding, Severity, is_role};
 use language::diagnostic::Diagnostic;
@@ -15,6 +14,7 @@ use language::source::SourceLocation;
 use language::template::Templates;
 use language::unstable::offline;
 use language::yaml::Node;
+use playbook::walk::{self, Inclusion};
 use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, short_name,
 };
@@ -370,30 +370,19 @@ impl<'a> Checker<'a> {
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let mut pending: Vec<&Item> = items.iter().collect();
-        while let Some(item) = pending.pop() {
-            match item {
-                Item::Block(block) => {
-                    pending.extend(block.body.iter().chain(&block.rescue).chain(&block.always))
-                }
-                Item::Task(task) => {
-                    play_scope.has_dynamic_handlers |=
-                        playbook::substitute::content_of(task).is_some();
-                    let topics = task.listen.iter().flat_map(|node| {
-                        node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
-                    });
-                    for name in task.name.iter().cloned().chain(topics) {
-                        play_scope.has_dynamic_handlers |= has_template(&name);
-                        play_scope.handlers.extend(name.as_str().map(str::to_owned));
-                    }
-                    match short_name(&task.action.module) {
-                        "import_tasks" => {
-                            self.collect_imported_handler_names(task, task_scope, play_scope)
-                        }
-                        // An include may add handlers whose names are only known at run time.
-                        module => play_scope.has_dynamic_handlers |= module.starts_with("include"),
-                    }
-                }
+        for task in walk::tasks(items) {
+            play_scope.has_dynamic_handlers |= playbook::substitute::content_of(task).is_some();
+            let topics = task.listen.iter().flat_map(|node| {
+                node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
+            });
+            for name in task.name.iter().cloned().chain(topics) {
+                play_scope.has_dynamic_handlers |= has_template(&name);
+                play_scope.handlers.extend(name.as_str().map(str::to_owned));
+            }
+            match short_name(&task.action.module) {
+                "import_tasks" => self.collect_imported_handler_names(task, task_scope, play_scope),
+                // An include may add handlers whose names are only known at run time.
+                module => play_scope.has_dynamic_handlers |= module.starts_with("include"),
             }
         }
     }
@@ -405,7 +394,7 @@ impl<'a> Checker<'a> {
         task_scope: &TaskScope,
         play_scope: &mut PlayScope,
     ) {
-        let Some(file) = argument(task, "file").or(task.action.free_form.as_ref()) else { return };
+        let Some(Inclusion::Tasks(file)) = walk::inclusion(task) else { return };
         let names = self.resolve_names(file, Some(task), task_scope, play_scope).names;
         let resolved = names.first().map(|name| {
             Node::new(file.place().clone(), language::yaml::Data::Str(name.as_str().into()))
@@ -541,12 +530,9 @@ impl<'a> Checker<'a> {
 
 /// Returns true if a document is a list of tasks rather than plays.
 fn is_task_list(document: &Node) -> bool {
-    let is_play = |node: &Node| {
-        ["hosts", "import_playbook", "ansible.builtin.import_playbook"]
-            .iter()
-            .any(|key| node.get(key).is_some())
-    };
-    document.as_list().is_some_and(|items| !items.is_empty() && !items.iter().any(is_play))
+    document
+        .as_list()
+        .is_some_and(|items| !items.is_empty() && !items.iter().any(walk::is_playbook_entry))
 }
 
 /// Returns true if a file is vault-encrypted. Without the password, the variables that it defines

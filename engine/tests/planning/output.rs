@@ -156,3 +156,24 @@ fn messages_name_the_cause_of_everyday_mistakes() {
         assert!(output.contains(expected), "{tasks}\n{output}");
     }
 }
+
+#[test]
+fn a_misspelt_handler_is_reported_before_the_first_task_of_the_run() {
+    let project = shop();
+    project.write("roles/late/handlers/main.yaml", "- {name: Restrat, command: 'true'}");
+    project.write(
+        "site.yaml",
+        "
+- {hosts: web-1, gather_facts: false, tasks: [{name: First change, command: 'true'}]}
+- hosts: web-1
+  gather_facts: false
+  tasks: [include_tasks: more.yaml, {ping: , notify: Restrat}]
+  handlers: [{name: Restart, command: 'true'}]",
+    );
+    project.write("more.yaml", "- ping:");
+    let output = project.run(0, "apply --yes");
+    let (before, after) = output.split_once("First change").unwrap();
+    assert!(before.contains("no handler is called") && !after.contains("no handler"), "{output}");
+    project.write("more.yaml", "- include_role: {name: late}");
+    assert!(!project.run(0, "apply --yes").contains("no handler"));
+}

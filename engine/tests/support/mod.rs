@@ -39,23 +39,32 @@ fn generate_key(path: &Path) {
 
 /// Replaces the current user with `owner` as the owner of new files in the output.
 pub(crate) fn replace_owner(owner: &str, output: &str) -> String {
-    let current_id = |option: &str| {
-        String::from_utf8(Command::new("id").arg(option).output().unwrap().stdout)
-            .unwrap()
-            .trim()
-            .to_owned()
-    };
     let (user, group) = (current_id("-un"), current_id("-gn"));
     output
         .replace(&format!("owner {user}:{group}"), &format!("owner {owner}:{owner}"))
         .replace(&format!("owner {user}\n"), &format!("owner {owner}\n"))
 }
 
-/// Moves each task comment in a plan to the end of the previous line, and drops it after an owner.
-/// Whether it fits there depends on the length of the current user's name.
+/// Moves each task comment in a plan to the end of the previous line. If `replace_owner` has changed
+/// the length of a line, keeps as much of its comment as fits with either owner.
 pub(crate) fn join_comments(plan: &str) -> String {
+    const PLAN_WIDTH: usize = 120;
     let joined = regex::Regex::new(r"\n +# ").unwrap().replace_all(plan, "  # ");
-    regex::Regex::new(r"(owner \S+)  # .*").unwrap().replace_all(&joined, "$1").into_owned()
+    let entry = regex::Regex::new(r"(?m)^(.*owner (\S+))(  # .*?)( \(\S+:\d+\))?$").unwrap();
+    let shorten = |found: &regex::Captures<'_>| {
+        let group_length = if found[2].contains(':') { 1 + current_id("-gn").len() } else { 0 };
+        let real_length = current_id("-un").len() + group_length;
+        let width = PLAN_WIDTH - real_length.saturating_sub(found[2].len());
+        let fits = |line: &String| real_length == found[2].len() || line.chars().count() < width;
+        let choices = [found[0].to_owned(), found[1].to_owned() + &found[3]];
+        choices.into_iter().find(fits).unwrap_or_else(|| found[1].to_owned())
+    };
+    entry.replace_all(&joined, shorten).into_owned()
+}
+
+fn current_id(option: &str) -> String {
+    let output = Command::new("id").arg(option).output().unwrap();
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
 impl SshServer {

@@ -7,6 +7,7 @@ use crate::packages::observe::PackageSources;
 use crate::processes::python_discovery::DiscoveredPython;
 use crate::records::rollback::access;
 use crate::records::secret_files::SecretFiles;
+use crate::services::systemd::recently_started::RecentlyStarted;
 use protocol::messages;
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde::de::DeserializeOwned;
@@ -36,6 +37,7 @@ pub struct HostHandover {
     guarded_run: Option<String>,
     package_sources: Option<PackageSources>,
     python: Option<DiscoveredPython>,
+    started_units: Option<RecentlyStarted>,
 }
 
 impl Host {
@@ -50,6 +52,7 @@ impl Host {
             hidden_diffs: std::mem::take(&mut self.secret_files.hidden_diffs),
             guarded_run: access::guarded_run_id(),
             package_sources: self.memory.agent.take(),
+            started_units: self.memory.agent.take(),
             python: self.memory.agent.take(),
         }
     }
@@ -68,7 +71,9 @@ impl Host {
             guarded_run,
             package_sources,
             python,
+            started_units,
         } = handover;
+        started_units.into_iter().for_each(|units| self.memory.agent.set(units));
         python.into_iter().for_each(|python| self.memory.agent.set(python));
         package_sources.into_iter().for_each(|sources| self.memory.agent.set(sources));
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);

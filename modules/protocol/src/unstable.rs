@@ -12,3 +12,6 @@ pub mod private_keys {
 pub mod withheld {
     pub use crate::withheld::*;
 }
+
+/// A module returns this key with a failure that no retry can fix. The controller removes it.
+pub const FINAL_FAILURE_KEY: &str = "_is_final_failure";

@@ -324,6 +324,12 @@ fn workers_reach_the_hosts_of_their_site() {
     let outbound_inventory = "all:\n  hosts:\n    edge: {ansible_connection: bus}\n";
     let _edge = bus.start_worker("edge", &["agent"]);
     bus.apply(outbound_inventory, exits, &[]).expect_exit(0);
+    // Only live output is labelled with its host.
+    for (inventory, host) in [(inventory.as_str(), "node-0"), (outbound_inventory, "edge")] {
+        let run = bus.apply(inventory, "    - shell: echo early; sleep 1\n", &["-v", "-l", host]);
+        let output = combined_output(&run.expect_exit(0));
+        assert!(output.contains(&format!("{host} | early\n")), "{output}");
+    }
     // ssh has the exit code while it still holds much of the output.
     let long_output = "    - raw: head -c 8000000 /dev/zero | tr '\\0' x\n      register: long\n      no_log: true\n\
                        \x20   - assert: {that: long.stdout | length == 8000000}\n";

@@ -213,3 +213,27 @@ fn lock_and_lockout_rollback_survive_a_handover() {
     // The full agent finds sshd down, and undoes what the core agent changed.
     fixture.wait_for("test ! -e /etc/ssh/sshd_config.d/who.conf && systemctl is-active ssh");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn waits_end_when_the_started_service_has_died() {
+    let fixture = Fixture::new();
+    fixture.sh(r#"printf '[Service]\nExecStart=/bin/sh -c "until rm /run/crash; do sleep 0.2; done; echo no such table; sleep 0.2; exit 1"\n' >/etc/systemd/system/shop.service"#);
+    for wait in [
+        "wait_for: {port: 8123, timeout: 120}",
+        "{uri: {url: 'http://localhost:8123'}, retries: 120, delay: 1}",
+    ] {
+        fixture.prepare(&format!(
+            "
+    - service: {{name: shop, state: started}}
+    - copy: {{dest: /run/crash, content: now}}
+    - {wait}"
+        ));
+        let started_at = Instant::now();
+        let run = fixture.engine(&["apply", "--yes"]).expect_exit(3);
+        let output = run.out + &run.err;
+        assert!(output.contains("has failed") && output.contains("no such table"), "{output}");
+        assert!(started_at.elapsed() < Duration::from_secs(120), "{output}");
+        assert_eq!(fixture.agents(), BOTH_AGENTS);
+    }
+}

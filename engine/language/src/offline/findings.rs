@@ -16,6 +16,8 @@ pub struct Findings {
     pub warnings: Vec<Mistake>,
     /// The text of the tasks that run only on request because of the tag `never`, by file.
     pub unselected: BTreeMap<PathBuf, BTreeSet<String>>,
+    /// The handlers of all plays, and the tasks of roles on placeholder hosts.
+    pub expected_tasks: Vec<ExpectedTask>,
     /// The variables that tasks need, each with the mistake that applies unless an unreadable source
     /// defines it.
     pub(super) variables: BTreeMap<String, Option<Mistake>>,
@@ -33,6 +35,19 @@ pub struct Findings {
     pub(super) tasks: BTreeSet<String>,
     /// The hosts that have reached any task.
     pub(super) hosts: BTreeSet<String>,
+}
+
+/// A task whose change a diff must mention, even if no host runs it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ExpectedTask {
+    /// The absolute path.
+    pub file: PathBuf,
+    /// Names the task within its file.
+    pub description: String,
+    /// The task as it is written. It is compared, but never shown.
+    pub text: String,
+    /// True if a host runs it, or may run it.
+    pub is_evaluated: bool,
 }
 
 /// An error in the project.

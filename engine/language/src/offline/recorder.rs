@@ -1,12 +1,14 @@
 //! Collects the findings of a tolerant process. The state is process-wide, because files are read
 //! from many places.
 
-use super::{Cause, FileUse, Findings, Mistake, UnevaluatedTask, checkout, is_tolerant};
+use super::{
+    Cause, ExpectedTask, FileUse, Findings, Mistake, UnevaluatedTask, checkout, is_tolerant,
+};
 use crate::diagnostic::{Diagnostic, Result};
 use crate::locks::lock;
 use crate::source::SourceLocation;
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex};
 
@@ -22,6 +24,9 @@ struct Recorded {
     variable_directories: HashMap<PathBuf, FileUse>,
     /// By location and digest.
     unevaluated: BTreeMap<(String, String), UnevaluatedTask>,
+    /// The noun and text of each task, by file and line.
+    expected_tasks: BTreeMap<(PathBuf, u32), (&'static str, String)>,
+    evaluated_tasks: HashSet<(PathBuf, u32)>,
     tasks: BTreeSet<String>,
     hosts: BTreeSet<String>,
     assumed_directories: BTreeSet<PathBuf>,
@@ -129,16 +134,37 @@ pub fn record_warning(warning: &Diagnostic) {
 /// Records that the task at `location` is not evaluated because of the tag `never`.
 pub fn record_unselected(location: &SourceLocation) {
     update(|recorded| {
-        let indentation = location.column.saturating_sub(1) as usize;
-        let is_inside = |line: &&str| line.chars().take(indentation).all(char::is_whitespace);
-        let rest = (location.line + 1..).map_while(|number| location.source.line(number));
-        let lines =
-            location.source.line(location.line).into_iter().chain(rest.take_while(is_inside));
-        let text = lines.map(str::trim).collect::<Vec<_>>().join("\n").trim_end().to_owned();
+        let text = task_text(location);
         let file = checkout::resolve(location.source.path());
         if file.to_str().is_some() && !location.source.is_secret() {
             recorded.unselected.entry(file).or_default().insert(text);
         }
+    });
+}
+
+/// Returns the lines of the task at `location`, without their indentation.
+fn task_text(location: &SourceLocation) -> String {
+    let indentation = location.column.saturating_sub(1) as usize;
+    let is_inside = |line: &&str| line.chars().take(indentation).all(char::is_whitespace);
+    let rest = (location.line + 1..).map_while(|number| location.source.line(number));
+    let lines = location.source.line(location.line).into_iter().chain(rest.take_while(is_inside));
+    lines.map(str::trim).collect::<Vec<_>>().join("\n").trim_end().to_owned()
+}
+
+/// Records a task whose change a diff must mention, even if no host runs it.
+pub fn record_expected_task(noun: &'static str, location: &SourceLocation) {
+    update(|recorded| {
+        let key = (location.source.path().to_owned(), location.line);
+        if !location.source.is_secret() {
+            recorded.expected_tasks.entry(key).or_insert_with(|| (noun, task_text(location)));
+        }
+    });
+}
+
+/// Records that a host runs, or may run, the task at `location`.
+pub fn record_evaluated_task(location: &SourceLocation) {
+    update(|recorded| {
+        recorded.evaluated_tasks.insert((location.source.path().to_owned(), location.line));
     });
 }
 
@@ -175,7 +201,14 @@ pub fn findings() -> Findings {
         let inherited = owners.iter().filter_map(|owner| recorded.variable_directories.get(owner));
         raise(&mut files, &checkout::resolve(path), inherited.fold(file_use, Ord::max).clone());
     }
+    let expected_tasks = recorded.expected_tasks.iter().map(|(key, (noun, text))| ExpectedTask {
+        file: checkout::resolve(&key.0),
+        description: format!("the {noun} at line {}", key.1),
+        text: text.clone(),
+        is_evaluated: recorded.evaluated_tasks.contains(key),
+    });
     Findings {
+        expected_tasks: expected_tasks.filter(|task| task.file.to_str().is_some()).collect(),
         mistakes: recorded.mistakes.keys().cloned().collect(),
         warnings: recorded.warnings.iter().cloned().collect(),
         unselected: recorded.unselected.clone(),

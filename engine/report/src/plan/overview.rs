@@ -116,6 +116,9 @@ impl<'a> Overview<'a> {
         if counts.is_empty() {
             let files = self.annotations.review.iter().flat_map(|review| &review.files);
             counts.push(match files.filter(|file| file.status == FileStatus::HasEffects).count() {
+                0 if !self.annotations.role_platforms.is_empty() => {
+                    "no changes on the placeholder hosts".to_owned()
+                }
                 0 => "no changes".to_owned(),
                 count => format!("{} with effects", pluralize(count, "file")),
             });

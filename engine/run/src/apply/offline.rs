@@ -28,6 +28,7 @@ use crate::apply::run::Run;
 use crate::apply::run::redaction::with_secrets_marked;
 use crate::declarations::{
     Category, Collector, Declaration, Origin, RecordedResult, UNREADABLE_VARIABLES_KIND,
+    UNRECORDED_FACT,
 };
 use crate::vars::HostScope;
 use conditions::UnknownConditions;
@@ -55,8 +56,6 @@ pub(super) use variables::declare_unknown_include;
 /// The actions that change no host, although a plan shows them or waits for them.
 const OTHER_CONTROLLER_ACTIONS: [&str; 3] = ["add_host", "group_by", "validate_argument_spec"];
 const WAITING_ACTIONS: [&str; 3] = ["async_status", "pause", "wait_for_connection"];
-/// The origin of an unknown fact in a diff. It is the end of the fact's label.
-const UNRECORDED_FACT: &str = "a fact that no snapshot records";
 
 /// In an offline run, evaluates a task for one loop item, or once if it has no loop. `is_reached` is
 /// false if the run only considers the task as a possibility. Returns `None` if the task is to run as
@@ -73,6 +72,7 @@ pub(super) fn evaluate(
     if let Ok((Condition::False, condition)) = &condition_result {
         return (module != "meta" || !is_reached).then(|| TaskOutcome::skipped(condition.clone()));
     }
+    guesses::examine_evaluated(ctx, scope);
     if WAITING_ACTIONS.contains(&module) {
         return Some(unknown_outcome(ctx, Changed::No, 0));
     }

@@ -10,6 +10,7 @@ pub(crate) mod prune_points;
 pub(crate) mod steps;
 mod strategy;
 
+use crate::apply::context::missing_handlers;
 use crate::apply::module::rules::needs_plan;
 use crate::apply::offline;
 use crate::apply::run::batch::Batch;
@@ -98,6 +99,7 @@ pub(crate) fn build_graph(
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
     run.warn_about_unknown_kinds();
+    missing_handlers::warn_before_run(run, &batch, &steps);
     // One refusal is enough for all plays.
     if !run.is_rejected_by_rule() && steps.iter().any(may_change) {
         run.require_plan_for(&batch.instance.batch)?;

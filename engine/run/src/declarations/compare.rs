@@ -71,7 +71,8 @@ struct TaskKey {
 /// positions. `directories` holds the directory in which both revisions were evaluated, and the
 /// directory to show instead. `is_broken` returns true for a playbook that the new revision loads
 /// only in part, so that its missing resources are not reported as no longer declared. Nor are
-/// those of the hosts that `host_changes` removes, because no apply can prune them.
+/// those of the hosts that `host_changes` removes, because no apply can prune them, or those of the
+/// `unevaluated` tasks that a new condition skips only on a guess.
 ///
 /// # Errors
 /// Fails if a file cannot be read.
@@ -81,6 +82,7 @@ pub fn compare(
     directories: (&str, &str),
     is_broken: impl Fn(&str) -> bool,
     host_changes: &[HostChange],
+    unevaluated: &[UnevaluatedTask],
 ) -> io::Result<Comparison> {
     let (mut base, mut head) = (Reader::open(base, directories)?, Reader::open(head, directories)?);
     let mut comparison = Comparison::default();
@@ -112,6 +114,12 @@ pub fn compare(
         let host::HostComparison { mut differences, mut removed, untriggered_handlers } =
             host::compare(host, &mut base, &mut head)?;
         removed.retain(|old| !is_broken(&old.origin.playbook));
+        for task in unevaluated.iter().filter(|task| task.hosts.contains(host)) {
+            // Such a task is reported as unknown, unless it has other differences.
+            if differences.iter().all(|other| other.declaration.origin.place != task.place) {
+                removed.retain(|old| !has_new_condition(task, &old.origin));
+            }
+        }
         remove_repeats(&mut differences);
         let changed = differences.iter().chain(&untriggered_handlers);
         let indexes = [&base.index, &head.index];
@@ -188,6 +196,15 @@ pub fn compare(
         base.index.missing_role_calls == head.index.missing_role_calls;
     comparison.sources = &base.index.sources | &head.index.sources;
     Ok(comparison)
+}
+
+/// Returns true if `task` is the task of `old`, with another condition.
+fn has_new_condition(task: &UnevaluatedTask, old: &Origin) -> bool {
+    // Tasks without a name share their module's, so only the line tells them apart.
+    let is_named = !old.task.ends_with(&old.module);
+    task.name == old.task
+        && (is_named || task.place == old.place)
+        && task.text.get("when").is_some_and(|when| Some(when) != old.when.as_ref())
 }
 
 /// Removes the differences that an earlier playbook makes on the same host, with the same task, and

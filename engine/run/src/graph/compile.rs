@@ -5,6 +5,7 @@ mod arguments;
 mod expander;
 mod files;
 mod gathering;
+pub(crate) mod include_search;
 mod recovery;
 mod roles;
 mod unknown_tags;
@@ -16,6 +17,7 @@ use expander::PlayExpander;
 use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;
 use language::template::Templates;
+use language::unstable::offline;
 use language::yaml::Node;
 use playbook::{Action, Item, Keywords, Loader, Task, Vars};
 use std::mem::take;
@@ -212,6 +214,9 @@ impl Compiler {
             expander.expand_items(std::slice::from_ref(item), context, false)?;
             for step in expander.finish().steps {
                 let StepKind::Task(task) = &step.kind else { continue };
+                if !task.own && !step.is_include() && !play.all_hosts.is_empty() {
+                    offline::record_expected_task("handler", &task.place);
+                }
                 let kind = StepKind::Handler(task.clone(), first + handlers.len());
                 handlers.push(Handler { step: Arc::new(Step { kind, ..(*step).clone() }) });
             }

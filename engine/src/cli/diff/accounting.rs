@@ -165,7 +165,8 @@ pub(super) fn account(
         } else if is_config {
             Some("only the settings that affect what tasks declare are compared".to_owned())
         } else if is_used || !effects.is_empty() && note.owner.is_none() {
-            effects.iter().find_map(|effect| effect.failure.clone())
+            let failure = effects.iter().find_map(|effect| effect.failure.clone());
+            failure.or_else(|| describe_idle_task(compared, &workspace.checkout.join(path)))
         } else if note.is_auxiliary && note.playbooks.is_empty() {
             None
         } else if note.is_named_by_variable && !missing_roles.is_empty() {
@@ -256,6 +257,19 @@ fn affects_unselected_task(
     !after.is_subset(before)
         || has_no_effects && before != after
         || words.any(|word| note.variables.values().any(|it| it.dependents.contains(word)))
+}
+
+/// Describes the first task in a file that is new or has changed, but that no host runs.
+fn describe_idle_task(scopes: &[ComparedScope<'_>], file: &Path) -> Option<String> {
+    let tasks = |side: usize| {
+        let all =
+            scopes.iter().flat_map(move |scope| &scope.summaries[side].findings.expected_tasks);
+        all.filter(move |task| task.file == file)
+    };
+    let covered = tasks(BASE).chain(tasks(HEAD).filter(|task| task.is_evaluated));
+    let covered: HashSet<&String> = covered.map(|task| &task.text).collect();
+    let idle = tasks(HEAD).find(|task| !covered.contains(&task.text))?;
+    Some(format!("{} is new or has changed, but no evaluated host runs it", idle.description))
 }
 
 /// Returns the changed variables of a file that its `effects` may not show in full.

@@ -152,6 +152,9 @@ impl Revisions {
         let accounts = accounting::account(&workspace, &survey, &scopes);
         let mut outcome =
             Outcome::combine(base, self.root(), scopes, accounts, survey.is_discovered);
+        if !survey.standalone_roles.is_empty() {
+            role_placeholders::remove_repeats(&mut outcome);
+        }
         outcome.project.role_platforms = role_platforms;
         decrypted::add_to_review(&plaintexts, &mut outcome.review);
         Ok(outcome)

@@ -1,103 +1,42 @@
 //! Makes up a project for a repository that has only roles: one host for each OS family, and a
 //! playbook for each role.
 
-use super::survey::{Scope, StandaloneRole, Survey, Target};
-use super::workspace::Workspace;
-use protocol::value::{Map, Value};
+mod platforms;
+
+use super::outcome::Outcome;
+use super::survey::{Scope, Survey, Target};
+use super::workspace::{HEAD, Workspace};
+use platforms::System;
 use run::declarations::Snapshot;
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 pub(super) const DIRECTORY: &str = ".placeholders";
 const INVENTORY: &str = "hosts";
-
-/// The name of a platform on Galaxy, and the facts of a current release.
-struct Platform {
-    name: &'static str,
-    family: &'static str,
-    distribution: &'static str,
-    version: &'static str,
-    release: &'static str,
-    package_manager: &'static str,
-}
-
-const fn platform(
-    [name, family, distribution, version, release, package_manager]: [&'static str; 6],
-) -> Platform {
-    Platform { name, family, distribution, version, release, package_manager }
-}
-
-/// The first supported platform of a family represents it.
-const PLATFORMS: [Platform; 11] = [
-    platform(["Debian", "Debian", "Debian", "12.9", "bookworm", "apt"]),
-    platform(["Ubuntu", "Debian", "Ubuntu", "24.04", "noble", "apt"]),
-    platform(["EL", "RedHat", "Rocky", "9.5", "Blue Onyx", "dnf"]),
-    platform(["Rocky", "RedHat", "Rocky", "9.5", "Blue Onyx", "dnf"]),
-    platform(["Fedora", "RedHat", "Fedora", "41", "", "dnf5"]),
-    platform(["Amazon", "RedHat", "Amazon", "2023", "NA", "dnf"]),
-    platform(["opensuse", "Suse", "openSUSE Leap", "15.6", "6", "zypper"]),
-    platform(["SLES", "Suse", "SLES", "15.6", "6", "zypper"]),
-    platform(["ArchLinux", "Archlinux", "Archlinux", "NA", "NA", "pacman"]),
-    platform(["Alpine", "Alpine", "Alpine", "3.21.0", "NA", "apk"]),
-    platform(["Gentoo", "Gentoo", "Gentoo", "2.17", "NA", "portage"]),
-];
-
-impl Platform {
-    /// Returns one platform for each family that a role supports, or by default Debian and EL.
-    fn of(role: &StandaloneRole) -> Vec<&'static Platform> {
-        let is_listed =
-            |it: &&Platform| role.platforms.iter().any(|name| name.eq_ignore_ascii_case(it.name));
-        let mut platforms: Vec<_> = PLATFORMS.iter().filter(is_listed).collect();
-        if platforms.is_empty() {
-            platforms.extend(PLATFORMS.iter().filter(|it| matches!(it.name, "Debian" | "EL")));
-        }
-        platforms.dedup_by_key(|platform| platform.family);
-        platforms
-    }
-
-    fn facts(&self) -> Map {
-        let facts = [
-            ("os_family", self.family),
-            ("distribution", self.distribution),
-            ("distribution_version", self.version),
-            ("distribution_major_version", self.version.split('.').next().unwrap_or_default()),
-            ("distribution_release", self.release),
-            ("pkg_mgr", self.package_manager),
-            (
-                "service_mgr",
-                if matches!(self.family, "Alpine" | "Gentoo") { "openrc" } else { "systemd" },
-            ),
-            ("system", "Linux"),
-            ("architecture", "x86_64"),
-        ];
-        facts
-            .into_iter()
-            .map(|(name, value)| (Value::from(format!("ansible_{name}")), value.into()))
-            .collect()
-    }
-}
+/// Ends the names of the hosts that run a role's test playbook.
+const TEST_SUFFIX: &str = "-test";
 
 /// The made-up hosts.
 pub(super) struct Placeholders {
     pub(super) snapshot: Snapshot,
-    /// The OS family of each host.
+    /// The OS family or release that each host stands for.
     pub(super) families: BTreeMap<String, String>,
 }
 
 impl Placeholders {
-    /// Adds a host in these groups for each platform of a role, and returns their names.
-    fn add_hosts(&mut self, role: &StandaloneRole, suffix: &str, groups: &[String]) -> Vec<String> {
-        let add_host = |platform: &Platform| {
-            let host = format!("{}{suffix}", platform.distribution.replace(' ', "-"));
-            if self.families.insert(host.clone(), platform.family.to_owned()).is_none() {
-                self.snapshot.import_facts(host.clone(), &platform.facts(), u64::MAX, &|_| false);
+    /// Adds a host in these groups for each system, and returns their names.
+    fn add_hosts(&mut self, systems: &[System], suffix: &str, groups: &[String]) -> Vec<String> {
+        let add_host = |system: &System| {
+            let host = format!("{}{suffix}", system.host_name());
+            if self.families.insert(host.clone(), system.label()).is_none() {
+                self.snapshot.import_facts(host.clone(), &system.facts(), u64::MAX, &|_| false);
             }
             self.snapshot.import_host(host.clone(), INVENTORY, groups.to_vec());
             host
         };
-        Platform::of(role).into_iter().map(add_host).collect()
+        systems.iter().map(add_host).collect()
     }
 }
 
@@ -126,6 +65,11 @@ pub(super) fn add(workspace: &mut Workspace<'_>, survey: &mut Survey) -> io::Res
         if notes.is_empty() {
             continue;
         }
+        // A role that drops a system's file is meant to fail on that system.
+        let changed = notes.iter().map(|(path, _)| path.as_path());
+        let changed: Vec<&Path> =
+            changed.filter(|path| workspace.trees[HEAD].root.join(path).exists()).collect();
+        let systems = System::of(role, &changed);
         let playbook = Path::new(DIRECTORY).join(format!("role-{}.yml", index + 1));
         let content = json!([{"name": role.name, "hosts": "all", "roles": [{"role": role.name}]}]);
         for tree in
@@ -133,7 +77,8 @@ pub(super) fn add(workspace: &mut Workspace<'_>, survey: &mut Survey) -> io::Res
         {
             tree.add_file(&playbook, content.to_string().as_bytes(), DIRECTORY, false)?;
         }
-        let mut own = vec![Target { playbook, hosts: Some(placeholders.add_hosts(role, "", &[])) }];
+        let mut own =
+            vec![Target { playbook, hosts: Some(placeholders.add_hosts(&systems, "", &[])) }];
         if let Some((playbook, patterns)) = &role.test {
             let is_group = |name: &&String| {
                 !matches!(name.as_str(), "all" | "localhost")
@@ -141,7 +86,7 @@ pub(super) fn add(workspace: &mut Workspace<'_>, survey: &mut Survey) -> io::Res
             };
             let groups: Vec<String> = patterns.iter().filter(is_group).cloned().collect();
             if !groups.is_empty() || patterns.iter().any(|pattern| pattern == "all") {
-                let hosts = Some(placeholders.add_hosts(role, "-test", &groups));
+                let hosts = Some(placeholders.add_hosts(&systems, TEST_SUFFIX, &groups));
                 own.push(Target { playbook: playbook.clone(), hosts });
             }
         }
@@ -157,4 +102,34 @@ pub(super) fn add(workspace: &mut Workspace<'_>, survey: &mut Survey) -> io::Res
         ..Scope::default()
     }];
     Ok(placeholders)
+}
+
+/// Removes the changes of a test playbook that the role's defaults make on the same system too.
+pub(super) fn remove_repeats(outcome: &mut Outcome) {
+    // A role's own play precedes its test.
+    let mut seen = HashSet::new();
+    let mut is_new = |host: &str, entry: String| match host.strip_suffix(TEST_SUFFIX) {
+        Some(twin) => !seen.contains(&(twin.to_owned(), entry)),
+        None => {
+            seen.insert((host.to_owned(), entry));
+            true
+        }
+    };
+    let plan = &mut outcome.comparison.plan;
+    for play in &mut plan.plays {
+        for task in &mut play.tasks {
+            task.hosts.sort_by_cached_key(|host, _| host.ends_with(TEST_SUFFIX));
+            task.hosts.retain(|host, row| {
+                is_new(host, json!([task.place, row.status, row.changes]).to_string())
+            });
+        }
+        play.tasks.retain(|task| !task.hosts.is_empty());
+    }
+    for left in &mut plan.left {
+        left.resources.retain(|resource| is_new(&left.host, resource.clone()));
+    }
+    plan.left.retain(|left| !left.resources.is_empty());
+    for command in &mut outcome.review.removed_commands {
+        command.hosts.retain(|host| is_new(host, command.description.clone()));
+    }
 }

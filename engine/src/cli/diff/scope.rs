@@ -86,8 +86,15 @@ impl<'a> ComparedScope<'a> {
             host_changes = membership::compare(&inventory, &old, &new);
         }
         let directories = (&*copy, &*checkout);
-        let mut comparison =
-            compare(base.declarations, head.declarations, directories, is_broken, &host_changes)?;
+        let unevaluated = new.findings.changed_unevaluated(&old.findings);
+        let mut comparison = compare(
+            base.declarations,
+            head.declarations,
+            directories,
+            is_broken,
+            &host_changes,
+            &unevaluated,
+        )?;
         // With playbooks from the command line, these files are reported for all hosts instead.
         for (file, note) in survey.files.iter().filter(|_| scope.targets.is_some()) {
             let path = workspace.checkout.join(file);
@@ -109,7 +116,7 @@ impl<'a> ComparedScope<'a> {
         let shown: HashSet<(String, String)> = tasks
             .flat_map(|task| task.hosts.keys().map(|host| (task.place.clone(), host.clone())))
             .collect();
-        for mut task in new.findings.changed_unevaluated(&old.findings) {
+        for mut task in unevaluated {
             task.hosts.retain(|host| !shown.contains(&(task.place.clone(), host.clone())));
             if task.hosts.is_empty() {
                 continue;

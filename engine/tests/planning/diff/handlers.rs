@@ -81,3 +81,15 @@ fn a_missing_role_may_have_a_handler_unless_it_was_renamed() {
     edit(&project, handlers, "Reload", "Refresh");
     assert!(project.run(3, DIFF).contains("no handler is called `Reload`"));
 }
+
+#[test]
+fn a_changed_handler_of_a_skipped_role_is_mentioned() {
+    let project = repository(&[
+        ("site.yaml", "- {hosts: web, roles: [{role: shop, when: false}]}"),
+        ("roles/shop/tasks/main.yml", "- {group: {name: shop}, notify: Reload}"),
+        ("roles/shop/handlers/main.yml", "- {name: Reload, command: old}"),
+    ]);
+    edit(&project, "roles/shop/handlers/main.yml", "old", "new");
+    let report = project.run(0, DIFF);
+    assert!(report.contains("the handler at line 1 is new or has changed"), "{report}");
+}

@@ -124,3 +124,70 @@ fn a_removed_host_empties_no_play() {
     let report = project.run(0, "diff");
     assert!(report.contains("1 host removed") && !report.contains("no hosts"), "{report}");
 }
+
+#[test]
+fn a_misspelt_fact_is_a_mistake() {
+    let site =
+        |name: &str| format!("- hosts: web\n  tasks:\n  - group: name=a\n    when: {name} == 'x'");
+    let project = repository(&[("site.yaml", &site("ansible_os_family"))]);
+    for name in ["ansible_eth0", "ansible_user_uid", "ansible_facts.services"] {
+        project.write("site.yaml", site(name));
+        project.run(0, DIFF);
+    }
+    for name in ["ansible_facts['os_familly']", "ansible_facts.os_famly", "ansible_os_familly"] {
+        project.write("site.yaml", site(name));
+        assert!(project.run(3, DIFF).contains("os_family`?"), "{name}");
+    }
+    let (_, output) = project.try_run("check -i hosts.yaml site.yaml", &[]);
+    assert!(output.contains("did you mean `ansible_os_family`?"), "{output}");
+}
+
+#[test]
+fn what_becomes_unknown_may_still_be_declared() {
+    let site = "
+- hosts: db
+  tasks:
+    - {name: Editor, package: {name: vim}}
+    - {name: Users, user: {name: '{{ item }}'}, loop: [ann, bob]}
+    - {name: Greeting, copy: {dest: /etc/motd, content: hello}}
+    - include_tasks: more.yaml
+    - {name: Shell, package: {name: zsh}}
+";
+    let project = repository(&[
+        ("site.yaml", site),
+        ("more.yaml", "- group: {name: shop}"),
+        ("group_vars/all.yaml", "$ANSIBLE_VAULT;1.1;AES256\n3030\n"),
+    ]);
+    for (old, new) in [
+        ("vim", "'{{ ansible_hostname }}'"),
+        ("[ann, bob]", "'{{ ansible_interfaces }}'"),
+        ("hello}", "hello}, when: greets is defined"),
+        ("more.yaml", "'{{ ansible_system }}'"),
+        ("zsh", "fish"),
+    ] {
+        edit(&project, "site.yaml", old, new);
+    }
+    let report = project.run(0, DIFF);
+    for expected in [" 1 no longer declared", "  package zsh\n", "previously user ann, user bob"] {
+        assert!(report.contains(expected), "{report}");
+    }
+}
+
+#[test]
+fn the_search_for_playbooks_reads_role_calls_as_the_compiler_does() {
+    let project = repository(&[
+        ("shop.yaml", "- {hosts: db, tasks: [{include_role: , args: {name: shop}}]}"),
+        ("roles/shop/tasks/main.yml", "- group: {name: old}"),
+    ]);
+    edit(&project, "roles/shop/tasks/main.yml", "old", "new");
+    let report = project.run(0, "diff");
+    assert!(report.contains("+ group new"), "{report}");
+}
+
+#[test]
+fn an_edited_command_that_failed_before_is_no_new_failure() {
+    let site = "- {hosts: db, tasks: [{name: Join, command: 'join {{ groups.none }}'}]}";
+    let project = repository(&[("site.yaml", site)]);
+    edit(&project, "site.yaml", "join ", "join --now ");
+    assert!(project.run(0, DIFF).contains("cannot be evaluated"));
+}

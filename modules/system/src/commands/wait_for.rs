@@ -91,9 +91,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 }
             };
             if !is_ready
-                && awaits_local_service(args)
+                && awaits_open_port(args)
                 && started_at.elapsed() >= SERVICE_CHECK_DELAY
-                && let Some(dead) = host.dead_services().filter(|dead| dead.is_final)
+                && let Some(dead) = host.dead_services_at(&args.host).filter(|dead| dead.is_final)
             {
                 let summary = format!("stopped waiting until {}", describe_condition(args));
                 return Err(wait_error(args, summary + &dead.report, started_at));
@@ -104,7 +104,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .wait_until(retry_policy, &format!("whether {}", describe_condition(args)), poll)?
             .is_none()
         {
-            let dead = awaits_local_service(args).then(|| host.dead_services()).flatten();
+            let dead = awaits_open_port(args).then(|| host.dead_services_at(&args.host)).flatten();
             let report = dead.map(|dead| dead.report).unwrap_or_default();
             return Err(wait_error(args, failure_message(args) + &report, started_at));
         }
@@ -112,11 +112,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     build_outcome(args, host, &groups.into_inner(), started_at)
 }
 
-/// Returns true if a service on this host may bring about the awaited state.
-fn awaits_local_service(args: &Args) -> bool {
-    let is_loopback = args.host == "localhost"
-        || args.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified());
-    is_loopback && args.port.is_some() && matches!(args.state, State::Started | State::Present)
+fn awaits_open_port(args: &Args) -> bool {
+    args.port.is_some() && matches!(args.state, State::Started | State::Present)
 }
 
 fn failure_message(args: &Args) -> String {

@@ -10,6 +10,7 @@ use host::files::content::large_content::LargeContent;
 use host::files::{Content, DesiredPath, FileKind};
 use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::unstable::FINAL_FAILURE_KEY;
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -149,7 +150,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .with("url", without_credentials(&args.url))
                 .with("redirected", false));
         }
-        response => response.map_err(|error| connection_failure(error, args))?,
+        response => response.map_err(|error| connection_failure(error, args, host))?,
     };
     let outcome = response_outcome(args, &response, started_at);
     let status = i64::from(response.status.unwrap_or(200));
@@ -190,12 +191,18 @@ fn url_hint(args: &Args) -> String {
 
 /// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected`
 /// to its result.
-fn connection_failure(error: ModuleError, args: &Args) -> ModuleError {
+fn connection_failure(error: ModuleError, args: &Args, host: &mut Host) -> ModuleError {
     match error {
         ModuleError::Failed(mut failure) => {
             let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
             failure.message =
                 format!("Status code was -1 and not [{}]: {}", wanted.join(", "), failure.message);
+            if let Some(dead) = host.dead_services_at_url(&args.url) {
+                failure.hint = Some((url_hint(args) + &dead.report).into());
+                if dead.is_final {
+                    failure.returns.insert(FINAL_FAILURE_KEY.into(), true.into());
+                }
+            }
             let failure = if args.return_content { failure.with("content", "") } else { *failure };
             let failure =
                 if failure.hint.is_some() { failure } else { failure.hint(url_hint(args)) };

@@ -319,7 +319,7 @@ pub(crate) async fn send_with_journal_step(
             return Err(Box::new(Diagnostic::input(summary)));
         }
         if response.changes.is_empty() && matches!(response.status, Status::Done) {
-            ctx.run.warn(error.note("the run fails once this task has something to change"));
+            ctx.run.warn(missing_handlers::as_warning(error));
         }
     }
     match &result {

@@ -7,7 +7,7 @@ use crate::vars::HostScope;
 use language::confinement::{self, IdentityBuilder};
 use language::diagnostic::Diagnostic;
 use language::template::{Binding, Condition, Scope};
-use language::unstable::offline::{self, Cause, UnevaluatedTask};
+use language::unstable::offline::{self, Cause, CauseKind, UnevaluatedTask};
 use playbook::{FUNCTIONS, short_name};
 
 /// In `engine diff`, examines a task before it is evaluated.
@@ -20,6 +20,14 @@ pub(crate) fn examine_task(ctx: &TaskContext<'_>) {
     let has_no_effect = ctx.task.own || short_name(&ctx.task.action.module) == "debug";
     if ctx.scope.hidden_sources().is_empty() || has_no_effect {
         return;
+    }
+    let sources = ctx.scope.hidden_sources();
+    // A real host may have other facts than the placeholders of a role.
+    if sources.unreadable.iter().any(|(source, _)| source.cause.kind == CauseKind::RoleCaller)
+        && playbook::walk::inclusion(ctx.task).is_none()
+        && short_name(&ctx.task.action.module) != "meta"
+    {
+        offline::record_expected_task("task", &ctx.task.place);
     }
     let loop_reads = || {
         ctx.task
@@ -53,6 +61,31 @@ pub(crate) fn examine_task(ctx: &TaskContext<'_>) {
         digest: builder.finish().digest().to_owned(),
         hosts: [ctx.host.to_owned()].into(),
     });
+}
+
+/// In `engine diff`, examines a task or loop item that no condition rules out. A misspelt fact is a
+/// mistake, and would otherwise pass as one that no snapshot records.
+pub(super) fn examine_evaluated(ctx: &TaskContext<'_>, scope: &HostScope) {
+    if !confinement::is_active() {
+        return;
+    }
+    offline::record_evaluated_task(&ctx.task.place);
+    let mut direct = offline::without_use(|| reads::in_arguments(ctx, scope));
+    direct.extend(ctx.inherited.when.iter().flat_map(|node| reads::in_node(ctx, node, true)));
+    // Only a loop whose items are unknown lacks this variable.
+    let task_loop =
+        ctx.task.looped.iter().filter(|_| !scope.locals.contains_key("ansible_loop_var"));
+    direct.extend(task_loop.flat_map(|task_loop| reads::in_node(ctx, &task_loop.items, false)));
+    for read in reads::with_indirect(ctx, scope, direct) {
+        if let Some((written, intended)) = &read.misspelt_fact
+            && read.is_required
+            && scope.lookup(written).is_none()
+        {
+            let error =
+                Diagnostic::input(format!("no fact is called `{written}`")).at(&read.location);
+            offline::record_mistake(error.hint(format!("did you mean `{intended}`?")));
+        }
+    }
 }
 
 /// Returns the cause if a guess skips a loop item, or chooses a branch in one of its templates.
@@ -119,6 +152,7 @@ pub(super) fn doubt_failure(ctx: &TaskContext<'_>) -> Option<Cause> {
 fn report_misspellings(scope: &HostScope, reads: &[Read]) {
     let is_needed = |read: &&Read| {
         read.is_required
+            && read.misspelt_fact.is_none()
             && !read.name.starts_with("vault_")
             && !FUNCTIONS.contains(&read.name.as_str())
     };

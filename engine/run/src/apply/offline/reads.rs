@@ -4,7 +4,7 @@
 use super::variables::add_current_value;
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::content::find_source_file;
-use crate::vars::{HostScope, MAGIC};
+use crate::vars::{HostScope, MAGIC, fact_names};
 use language::confinement::{Identity, IdentityBuilder};
 use language::locks::lock;
 use language::source::SourceLocation;
@@ -28,6 +28,8 @@ pub(super) struct Read {
     pub(super) is_required: bool,
     /// True if it decides which part of the template is used.
     pub(super) decides_branch: bool,
+    /// The name of a fact as it is written and as it is probably meant, if they differ.
+    pub(super) misspelt_fact: Option<(String, String)>,
 }
 
 /// Every host has the same templates. These are keyed by text, with lines relative to it.
@@ -68,9 +70,22 @@ fn parse(
             },
             is_required: !references.optional.contains(name),
             decides_branch: deciding.contains(name.as_str()),
+            misspelt_fact: misspelt_fact(name, text),
         },
     );
     cache.entry(text.to_owned()).or_insert(reads.collect()).clone()
+}
+
+/// Checks a variable that `text` reads, or the literal keys that it reads from `ansible_facts`.
+fn misspelt_fact(variable: &str, text: &str) -> Option<(String, String)> {
+    if variable != "ansible_facts" {
+        return fact_names::intended_variable(variable).map(|fact| (variable.to_owned(), fact));
+    }
+    text.split(variable).skip(1).find_map(|rest| {
+        let rest = [".", "['", "[\""].iter().find_map(|start| rest.strip_prefix(start))?;
+        let key = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next()?;
+        Some((key.to_owned(), fact_names::intended_key(key)?.to_owned()))
+    })
 }
 
 /// Returns the variables that a value or a condition names.
@@ -161,7 +176,7 @@ pub(super) fn with_indirect(
 ) -> Vec<Read> {
     let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
     while let Some(read) = pending.pop() {
-        if !seen.insert((read.name.clone(), read.decides_branch)) {
+        if !seen.insert((read.name.clone(), read.decides_branch, read.misspelt_fact.is_some())) {
             continue;
         }
         if let Some(Binding::Source(node)) = scope.lookup(&read.name) {

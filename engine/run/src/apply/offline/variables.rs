@@ -1,16 +1,14 @@
 //! The tasks of an offline run that set variables, or otherwise affect only the run itself.
 
 use super::conditions::UnknownConditions;
-use super::{
-    UNRECORDED_FACT, add_declaration, reads, render_arguments_leniently, unknown_outcome, unloaded,
-};
+use super::{add_declaration, reads, render_arguments_leniently, unknown_outcome, unloaded};
 use crate::apply::action::include_vars;
 use crate::apply::context::TaskContext;
 use crate::apply::module::target::delegate_host;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
 use crate::apply::run::batch::instance::load_vars_files;
-use crate::declarations::{Declaration, Snapshot};
+use crate::declarations::{Declaration, Snapshot, UNKNOWN_INCLUDE_KIND, UNRECORDED_FACT};
 use crate::explain::MISSING_FACT;
 use crate::vars::{HostScope, UncertainNames};
 use language::confinement::{self, IdentityBuilder};
@@ -327,7 +325,8 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
         unloaded::doubt_variable_files(ctx, scope, &cause);
     }
     let reason = "what it includes is unknown";
-    let declaration = Declaration::opaque("include", String::new(), &builder.finish(), reason);
+    let declaration =
+        Declaration::opaque(UNKNOWN_INCLUDE_KIND, String::new(), &builder.finish(), reason);
     add_declaration(ctx, scope, &UnknownConditions::of(ctx, scope, false), declaration);
 }
 

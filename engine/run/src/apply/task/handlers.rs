@@ -21,7 +21,7 @@ pub(crate) fn notify(
         // In an offline run, every task may notify its handlers, although an apply fails only after a
         // change.
         if handler_numbers.is_empty() && !ctx.run.mode.is_offline() {
-            let error = missing_handler_error(ctx, &name, &node);
+            let error = missing_handler_error(ctx.batch, &name, &node);
             if ctx.run.options.error_on_missing_handler {
                 return Err(Box::new(error));
             }

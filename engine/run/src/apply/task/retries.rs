@@ -16,6 +16,7 @@ use language::diagnostic::{Kind, Result};
 use language::locks::lock;
 use language::template::Condition;
 use plan::event::{Event, Status};
+use protocol::unstable::FINAL_FAILURE_KEY;
 use protocol::value::Value;
 use std::time::{Duration, Instant};
 
@@ -44,6 +45,7 @@ impl TaskContext<'_> {
                 self.run.records.journal.discard_attempt(self.host, step_count);
             }
             let mut result = self.run_attempt(scope).await;
+            let is_final = result.returns.shift_remove(&Value::str(FINAL_FAILURE_KEY)).is_some();
             if self.is_speculation_invalid(scope) {
                 return self.apply_result_conditions(scope, result);
             }
@@ -104,9 +106,9 @@ impl TaskContext<'_> {
                 }
                 return Ok(outcome);
             }
-            if attempt >= max_attempts {
+            if attempt >= max_attempts || is_final {
                 // As in Ansible, the first attempt does not count as a retry.
-                outcome.set_result_entry("attempts", Value::Int(max_attempts - 1));
+                outcome.set_result_entry("attempts", Value::Int(attempt - 1));
                 outcome.set_result_entry("failed", Value::Bool(true));
                 // `failed_when` takes precedence.
                 if outcome.status != Status::Failed && self.task.failed_when.is_none() {

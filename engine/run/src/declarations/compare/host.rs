@@ -2,7 +2,7 @@
 
 use super::resource::{self, Certainty, Difference, Positioned};
 use crate::declarations::spool::{Header, Reader};
-use crate::declarations::{Attribute, Category, Declaration};
+use crate::declarations::{Attribute, Category, Declaration, UNKNOWN_INCLUDE_KIND};
 use indexmap::IndexMap;
 use plan::review::MISSING_ROLE_KIND;
 use protocol::change::Action;
@@ -58,19 +58,22 @@ pub(super) fn compare(
             removed.extend(unmatched);
         }
     }
+    excuse_old_failures(&mut differences, &removed);
     removed.retain(|old| old.origin.handler.is_none() && old.category != Category::Failure);
     let has_unknown_effects = |old: &mut Rc<Declaration>| {
         old.category == Category::Opaque && old.resource.kind_name() != MISSING_ROLE_KIND
     };
-    for old in removed.extract_if(.., has_unknown_effects) {
+    let unused_inputs: Vec<_> = removed.extract_if(.., has_unknown_effects).collect();
+    remove_displaced_entries(&mut differences, &mut removed);
+    pair_replaced_commands(&mut differences, &mut removed);
+    pair_unknown_names(&mut differences, &mut removed);
+    pair_known_and_unknown_names(&mut differences, &mut removed);
+    for old in unused_inputs {
         differences.push(Difference {
             is_added_or_removed: true,
             ..Difference::unknown(&(0, old), "it is no longer used")
         });
     }
-    remove_displaced_entries(&mut differences, &mut removed);
-    pair_replaced_commands(&mut differences, &mut removed);
-    pair_unknown_names(&mut differences, &mut removed);
     resolve_triggers(&mut differences);
     add_stale_queries(&mut differences, head, &new)?;
     let untriggered_handlers = add_handlers(&mut differences, head, &new)?;
@@ -181,6 +184,58 @@ fn pair_unknown_names(differences: &mut [Difference], removed: &mut Vec<Rc<Decla
         }
         false
     });
+}
+
+fn task_file(declaration: &Declaration) -> Option<&str> {
+    declaration.origin.place.rsplit_once(':').map(|(file, _)| file)
+}
+
+fn is_same_task(old: &Declaration, new: &Declaration) -> bool {
+    old.origin.task == new.origin.task && task_file(old) == task_file(new)
+}
+
+/// A task that fails in both revisions is no new failure, even if its resource has another name now.
+fn excuse_old_failures(differences: &mut [Difference], removed: &[Rc<Declaration>]) {
+    for new in differences {
+        if let Certainty::Failed(error) = &new.certainty
+            && removed.iter().any(|old| {
+                // `no_log` hides whether the errors are the same.
+                old.error.as_ref().is_some_and(|before| before == error || old.origin.is_hidden)
+                    && is_same_task(old, &new.declaration)
+            })
+        {
+            new.certainty = Certainty::Unknown(format!("cannot be evaluated: {error}"));
+        }
+    }
+}
+
+/// If only one revision knows which resources a task names, they may be the same. The old ones are
+/// then shown with the task, instead of as no longer declared.
+fn pair_known_and_unknown_names(
+    differences: &mut [Difference],
+    removed: &mut Vec<Rc<Declaration>>,
+) {
+    // An unknown include may declare anything, so it comes last.
+    let is_include = |new: &Declaration| new.resource.kind_name() == UNKNOWN_INCLUDE_KIND;
+    differences.sort_by_key(|difference| is_include(&difference.declaration));
+    for difference in differences.iter_mut().filter(|new| new.is_added_or_removed) {
+        let new = &difference.declaration;
+        let may_remain = |old: &mut Rc<Declaration>| {
+            if is_include(new) {
+                return old.origin.playbook == new.origin.playbook
+                    && task_file(old) != task_file(new);
+            }
+            old.has_unknown_name != new.has_unknown_name
+                && (old.resource.kind_name(), old.action) == (new.resource.kind_name(), new.action)
+                && is_same_task(old, new)
+        };
+        let names: Vec<String> =
+            removed.extract_if(.., may_remain).map(|old| old.resource.to_string()).collect();
+        if !names.is_empty() {
+            let field = resource::planned_field("previously", Value::Null, names.join(", ").into());
+            difference.change.fields.push(field);
+        }
+    }
 }
 
 /// Treats a task with `when: result is changed` like a handler: it runs if the registering task differs.

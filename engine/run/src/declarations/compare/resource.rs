@@ -1,6 +1,6 @@
 //! Compares the declarations of one resource in two revisions.
 
-use crate::declarations::{Attribute, Category, Declaration, Origin};
+use crate::declarations::{Attribute, Category, Declaration, Origin, UNRECORDED_FACT};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
 use protocol::model::kind::{Kind, RECREATED_FIELD};
@@ -412,7 +412,17 @@ pub(crate) fn describe_unknown_inputs<'a>(
     causes: impl Iterator<Item = (&'a String, &'a String)>,
 ) -> String {
     const MAX_LISTED_CAUSES: usize = 3;
-    let descriptions: BTreeSet<&str> = causes.map(|(_, text)| text.as_str()).collect();
+    let mut descriptions: BTreeSet<&str> = causes.map(|(_, text)| text.as_str()).collect();
+    let facts: Vec<&str> = descriptions
+        .iter()
+        .copied()
+        .filter_map(|text| text.strip_suffix(UNRECORDED_FACT)?.strip_suffix(", "))
+        .collect();
+    let all_facts = format!("facts that no snapshot records: {}", facts.join(", "));
+    if facts.len() > 1 {
+        descriptions.retain(|text| !text.ends_with(UNRECORDED_FACT));
+        descriptions.insert(&all_facts);
+    }
     let mut shown: Vec<&str> = descriptions.iter().copied().take(MAX_LISTED_CAUSES).collect();
     shown.extend((descriptions.len() > MAX_LISTED_CAUSES).then_some("more"));
     shown.join(" and ")

@@ -9,6 +9,7 @@ use crate::vars::{Fleet, HostScope, PlayInstance};
 use language::diagnostic::{Diagnostic, Result};
 use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
+use playbook::walk::{Inclusion, inclusion};
 use playbook::{Block, Item, Keywords, Task, library};
 use protocol::value::Value;
 use std::collections::HashMap;
@@ -385,15 +386,9 @@ impl<'a> PlayExpander<'a> {
     }
 
     pub(super) fn import_tasks(&mut self, task: &Arc<Task>, context: &Context) -> Result<()> {
-        let file = task
-            .action
-            .args
-            .iter()
-            .find(|(k, _)| k == "file")
-            .map(|(_, v)| v)
-            .or(task.action.free_form.as_ref());
-        let file =
-            file.ok_or_else(|| Diagnostic::input("`import_tasks` needs a file").at(&task.place))?;
+        let Some(Inclusion::Tasks(file)) = inclusion(task) else {
+            return Err(Diagnostic::input("`import_tasks` needs a file").at(&task.place).into());
+        };
         let name = self.render_static_name(file, context, "import_tasks")?;
         let path = find_task_file(&name, context, self.play)
             .ok_or_else(|| missing_file_error(&name, context, self.play, file.place()))?;
@@ -423,16 +418,9 @@ fn without_rescue(step: &Step, block: u32) -> Step {
 /// Returns true if a legacy `include` can be expanded statically, because it does not depend on a
 /// host.
 fn is_static_include(task: &Task) -> bool {
-    let file = task
-        .action
-        .args
-        .iter()
-        .find(|(k, _)| k == "file")
-        .map(|(_, v)| v)
-        .or(task.action.free_form.as_ref());
     task.looped.is_none()
         && task.action.templates.is_empty()
-        && file.is_some_and(|file| !crate::graph::check::has_template(file))
+        && matches!(inclusion(task), Some(Inclusion::Tasks(file)) if !crate::graph::check::has_template(file))
 }
 
 /// Returns the action of a `meta` task, such as `flush_handlers`.

@@ -8,6 +8,7 @@ use crate::vars::{RoleInstance, RoleRun};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{read, write};
 use language::source::SourceLocation;
+use playbook::walk::{Inclusion, argument, inclusion};
 use playbook::{Role, RoleUse, Task, VarTable, library};
 use protocol::arguments::FromValue;
 use std::sync::{Arc, RwLock};
@@ -63,23 +64,19 @@ impl PlayExpander<'_> {
     /// Renders the arguments of an `import_role` task, without any host.
     pub(super) fn render_role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
         let text = |name: &str| -> Result<Option<String>> {
-            let node = task.action.args.iter().find(|(k, _)| k == name).map(|(_, v)| v);
+            let node = argument(task, name);
             node.map(|n| self.render_static_name(n, context, "import_role")).transpose()
         };
         let flag = |name: &str, default: bool| -> Result<bool> {
             Ok(text(name)?
                 .map_or(default, |given| bool::from_value(&given.into()).unwrap_or(false)))
         };
-        let name = match text("name")?.or(text("role")?) {
-            Some(name) => name,
-            None => {
-                return Err(Box::new(
-                    Diagnostic::input("`import_role` needs the argument `name`").at(&task.place),
-                ));
-            }
+        let Some(Inclusion::Role(name)) = inclusion(task) else {
+            let error = Diagnostic::input("`import_role` needs the argument `name`");
+            return Err(Box::new(error.at(&task.place)));
         };
         Ok(RoleCall {
-            name,
+            name: self.render_static_name(name, context, "import_role")?,
             tasks_from: text("tasks_from")?.unwrap_or_else(|| "main".into()),
             handlers_from: text("handlers_from")?.unwrap_or_else(|| "main".into()),
             vars_from: text("vars_from")?,

@@ -136,12 +136,7 @@ impl<'a> Index<'a> {
             Some(root) => {
                 self.add_nested_definitions(path, &root);
                 for item in root.as_list().unwrap_or(std::slice::from_ref(&root)) {
-                    let mut found = References::new();
-                    references::scan_node("", item, &mut found);
-                    let roles =
-                        item.get("roles").or(item.get("dependencies")).and_then(Node::as_list);
-                    found
-                        .extend(roles.into_iter().flatten().filter_map(references::role_reference));
+                    let found = references::of_entry(item);
                     let play = if may_be_playbook && root.as_list().is_some() {
                         self.add_play(path, item)
                     } else {
@@ -171,7 +166,7 @@ impl<'a> Index<'a> {
     /// Adds an entry of a playbook, and returns it if it is a play.
     fn add_play(&mut self, path: &'a Path, play: &Node) -> Option<Item<'a>> {
         let keys = || entries(play).map(|(key, _)| playbook::short_name(key));
-        if !keys().any(|key| matches!(key, "hosts" | "import_playbook")) {
+        if !playbook::walk::is_playbook_entry(play) {
             return None;
         }
         let playbook = self.playbooks.entry(path).or_default();

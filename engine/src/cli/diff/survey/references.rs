@@ -2,7 +2,7 @@
 
 use language::source::Source;
 use language::yaml::{self, Data, Node};
-use playbook::short_name;
+use playbook::{short_name, walk};
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -77,7 +77,6 @@ pub(super) fn is_same_data(old: &Node, new: &Node) -> bool {
 /// Adds the references in `node`, which is the value of `key`.
 pub(super) fn scan_node(key: &str, node: &Node, found: &mut References) {
     match key {
-        "include_role" | "import_role" => found.extend(role_reference(node)),
         "add_host" | "group_by" => _ = found.insert(Reference::InventoryChange),
         "variable_start_string" => _ = found.insert(Reference::AnyVariable),
         "run_once" | "delegate_facts" => _ = found.insert(Reference::PlayHosts),
@@ -99,8 +98,6 @@ pub(super) fn scan_node(key: &str, node: &Node, found: &mut References) {
         && matches!(module, "add_host" | "group_by")
     {
         found.insert(Reference::InventoryChange);
-    } else if key == "import_playbook" {
-        found.insert(Reference::Playbook(with_wildcards(text)));
     } else if SOURCE_KEYS.contains(&key) {
         found.insert(Reference::Source(with_wildcards(text)));
     } else if !HOST_PATH_KEYS.contains(&key) {
@@ -116,11 +113,14 @@ pub(super) fn scan_node(key: &str, node: &Node, found: &mut References) {
     }
 }
 
-/// Returns the role that an entry of `roles` or `dependencies`, or an `include_role`, names.
-pub(super) fn role_reference(node: &Node) -> Option<Reference> {
-    let name = with_wildcards(node.get("role").or(node.get("name")).unwrap_or(node).as_str()?);
-    let argument = name.split_whitespace().find_map(|word| word.strip_prefix("name="));
-    Some(Reference::Role(argument.unwrap_or(&name).trim_matches(['"', '\'']).to_owned()))
+/// Returns the references of a play, a task or a role's metadata.
+pub(super) fn of_entry(entry: &Node) -> References {
+    let mut found = References::new();
+    scan_node("", entry, &mut found);
+    let pattern = |name: &Node| name.as_str().map(with_wildcards);
+    found.extend(walk::imported_playbook(entry).and_then(pattern).map(Reference::Playbook));
+    found.extend(walk::role_names(entry).iter().filter_map(pattern).map(Reference::Role));
+    found
 }
 
 fn path_reference(word: &str) -> Option<Reference> {

@@ -2,7 +2,7 @@
 //! tests say about them.
 
 use super::layout::{self, names, parent};
-use super::references::{self, Reference, References};
+use super::references::{self, Reference};
 use super::{Revision, SurveyRequest};
 use language::yaml::Node;
 use serde::{Deserialize, Serialize};
@@ -87,16 +87,11 @@ fn is_test(file: &Path) -> bool {
 
 /// Returns the name under which these plays call the role.
 fn name_in(plays: &[Node], role: &StandaloneRole) -> Option<String> {
-    let mut found = References::new();
-    for play in plays {
-        references::scan_node("", play, &mut found);
-        let entries = play.get("roles").and_then(Node::as_list).into_iter().flatten();
-        found.extend(entries.filter_map(references::role_reference));
-    }
-    let used = found.into_iter().filter_map(|reference| match reference {
-        Reference::Role(name) if !name.contains('*') => Some(name),
-        _ => None,
-    });
+    let used =
+        plays.iter().flat_map(references::of_entry).filter_map(|reference| match reference {
+            Reference::Role(name) if !name.contains('*') => Some(name),
+            _ => None,
+        });
     let used: BTreeSet<String> = used.collect();
     // A role's repository is installed under any name, so the only role of its test is itself.
     let is_only_one = used.len() == 1 && role.directory.as_os_str().is_empty();

@@ -5,7 +5,7 @@ mod aliases;
 mod converge;
 mod dbus;
 pub(crate) mod inputs;
-mod recently_started;
+pub(crate) mod recently_started;
 mod reload;
 mod show;
 mod stability;

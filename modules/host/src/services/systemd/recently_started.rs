@@ -5,10 +5,19 @@ use super::Scope;
 use crate::Host;
 use protocol::change::Change;
 use protocol::model::kind::Kind;
+use serde::{Deserialize, Serialize};
+use std::net::IpAddr;
+use ureq::http::Uri;
 
 /// The units that were started since the last change that may have started something else.
-#[derive(Default)]
-struct RecentlyStarted(Vec<(Scope, String)>);
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct RecentlyStarted(Vec<StartedUnit>);
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct StartedUnit {
+    name: String,
+    is_user_unit: bool,
+}
 
 /// The recently started services that have failed, or that systemd keeps restarting.
 #[doc(hidden)]
@@ -22,8 +31,9 @@ pub struct DeadServices {
 impl Host {
     pub(super) fn remember_started_unit(&mut self, scope: Scope, name: &str) {
         let started = &mut self.memory.agent.get_or_default::<RecentlyStarted>().0;
-        started.retain(|(_, other)| other != name);
-        started.push((scope, name.to_owned()));
+        let unit = StartedUnit { name: name.to_owned(), is_user_unit: scope == Scope::User };
+        started.retain(|other| *other != unit);
+        started.push(unit);
     }
 
     /// Forgets the started services if a change may start another process that a task waits for.
@@ -38,13 +48,24 @@ impl Host {
         }
     }
 
-    /// Returns the recently started services that are down, if there are any.
+    /// Like `dead_services_at`, for the host of a URL.
     #[doc(hidden)]
-    pub fn dead_services(&mut self) -> Option<DeadServices> {
+    pub fn dead_services_at_url(&mut self, url: &str) -> Option<DeadServices> {
+        self.dead_services_at(url.parse::<Uri>().ok()?.host()?.trim_matches(['[', ']']))
+    }
+
+    /// Returns the recently started services that are down, if `address` is a loopback address.
+    #[doc(hidden)]
+    pub fn dead_services_at(&mut self, address: &str) -> Option<DeadServices> {
+        let is_loopback = address == "localhost"
+            || address.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified());
+        if !is_loopback {
+            return None;
+        }
         let started = self.memory.agent.get::<RecentlyStarted>()?.0.clone();
         let mut dead = DeadServices { report: String::new(), is_final: true };
-        for (scope, name) in started {
-            let mut units = self.units(scope);
+        for StartedUnit { name, is_user_unit } in started {
+            let mut units = self.units(if is_user_unit { Scope::User } else { Scope::System });
             let unit = units.systemctl_show(&name).ok()?;
             dead.is_final &= unit.has_failed();
             if unit.has_failed() || unit.is_auto_restarted() {
