@@ -15,7 +15,7 @@ zookeeper:
 jubatus:
   vars:
     jubatus_name: demo
-    # A controller directory with jubavisor, jubaclassifier and jubaclassifier_proxy. Omit it if the hosts already have them.
+    # A controller directory with jubaclassifier and jubaclassifier_proxy. Omit it if the hosts already have them.
     jubatus_programs: "{{ inventory_dir }}/.."
   children:
     zookeeper:

@@ -1,18 +1,34 @@
 //! A ZooKeeper ensemble and a Jubatus cluster on real hosts: planning, applying, repairing,
 //! growing, stopping and removing them.
+//!
+//! To test real Jubatus instead of the stand-in, set `ENGINE_JUBATUS` to a directory with its
+//! programs. They may link to Debian 12's log4cxx and ZooKeeper client libraries.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
-use serde_json::{Value, json};
+use super::jubatus_client::Client;
+use serde_json::json;
 use stand_ins::release::copy_as;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::time::Duration;
 use tests::checkout::Checkout;
 use tests::program::{binary_path, repository_root};
-use tests::{Hosts, Program, Run, poll_until};
+use tests::{Hosts, Program, Run, poll_for, poll_until};
 
 const PROGRAMS: [&str; 4] = ["jubavisor", "jubactl", "jubaclassifier", "jubaclassifier_proxy"];
+
+/// Real servers share their training every 16 seconds, and a session expires within 20.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+fn real_programs() -> Option<PathBuf> {
+    std::env::var_os("ENGINE_JUBATUS").map(PathBuf::from)
+}
+
+fn program(name: &str) -> PathBuf {
+    real_programs().map_or_else(|| binary_path("jubatus"), |directory| directory.join(name))
+}
 
 struct Cluster {
     hosts: Hosts,
@@ -21,11 +37,15 @@ struct Cluster {
 
 impl Cluster {
     fn new(count: usize) -> Cluster {
-        let hosts = Hosts::for_test(count, &["zookeeper"]);
+        let mut packages = vec!["zookeeper"];
+        if real_programs().is_some() {
+            packages.extend(["liblog4cxx15", "libzookeeper-mt2"]);
+        }
+        let hosts = Hosts::for_test(count, &packages);
         let cluster = Cluster { hosts, checkout: Checkout::new() };
         std::fs::create_dir_all(cluster.programs()).unwrap();
         for name in PROGRAMS {
-            std::fs::copy(binary_path("jubatus"), cluster.programs().join(name)).unwrap();
+            std::fs::copy(program(name), cluster.programs().join(name)).unwrap();
         }
         cluster
     }
@@ -75,55 +95,51 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn check(&self) {
-        self.engine(&["apply", "--yes"], &["playbooks/jubatus/check.yaml"], &[]).expect_exit(0);
+    fn check(&self) -> Run {
+        self.engine(&["apply", "--yes"], &["playbooks/jubatus/check.yaml"], &[]).expect_exit(0)
     }
 
-    /// Queries the cluster through a host's proxy.
-    fn query_proxy(&self, index: usize) -> Value {
-        self.train(index, "")
+    /// Returns a client of a host's proxy.
+    fn client(&self, index: usize) -> Client {
+        Client {
+            proxy: format!("{}:9190", self.hosts.address(index)),
+            is_real: real_programs().is_some(),
+        }
     }
 
-    /// Adds words to the model through a host's proxy, and returns one server's response.
-    fn train(&self, index: usize, words: &str) -> Value {
-        let line = format!(
-            "bash -c 'exec 3<>/dev/tcp/{}/9190; echo demo {words} >&3; timeout 5 cat <&3'",
-            self.hosts.address(index)
-        );
-        serde_json::from_str(&self.hosts.sh(index, &line)).unwrap()
-    }
-
-    /// Returns the servers that respond through one proxy, querying often enough to reach each of
-    /// them.
-    fn responding_servers(&self, index: usize, count: usize) -> BTreeSet<String> {
-        (0..count * 2)
-            .filter_map(|_| Some(self.query_proxy(index)["node"].as_str()?.to_owned()))
-            .collect()
+    /// Adds a word to the empty model, and waits until each of the `count` servers has it.
+    #[track_caller]
+    fn train(&self, count: usize, word: &str) {
+        self.expect_model(count, &[]);
+        self.client(0).train(word);
+        self.expect_model(count, &[word]);
     }
 
     #[track_caller]
     fn expect_responding(&self, index: usize, nodes: &[String]) {
-        let wanted: BTreeSet<String> = nodes.iter().cloned().collect();
-        let answered =
-            poll_until(|| (self.responding_servers(index, wanted.len()) == wanted).then_some(()));
-        assert!(
-            answered.is_some(),
-            "{:?} respond, expected {wanted:?}",
-            self.responding_servers(index, wanted.len())
-        );
+        let (client, wanted) = (self.client(index), BTreeSet::from_iter(nodes.iter().cloned()));
+        let answered = poll_for(TIMEOUT, || client.servers().keys().eq(&wanted).then_some(()));
+        assert!(answered.is_some(), "{:?} respond, expected {wanted:?}", client.servers());
     }
 
-    /// Asserts that each of the `count` servers has a model with only this word.
+    /// Asserts that each of the `count` servers has a model with only these words.
     #[track_caller]
-    fn expect_model(&self, count: usize, word: &str) {
-        for _ in 0..count {
-            assert_eq!(self.query_proxy(0)["model"], json!([word]));
-        }
+    fn expect_model(&self, count: usize, words: &[&str]) {
+        let models =
+            || Vec::from_iter(self.client(0).servers().into_values().map(|server| server.model));
+        let agreed = poll_for(TIMEOUT, || (models() == vec![json!(words); count]).then_some(()));
+        assert!(agreed.is_some(), "the models are {:?}, expected {words:?}", models());
+    }
+
+    /// Runs a command of ZooKeeper's client, and returns the last line of its output.
+    fn zookeeper(&self, command: &str) -> String {
+        self.hosts.sh(0, &format!("/usr/share/zookeeper/bin/zkCli.sh {command} | tail -n 1"))
     }
 
     /// Replaces the server program, and returns a command that counts the processes that run it.
     fn upgrade_servers(&self) -> &'static str {
-        copy_as("new", &binary_path("jubatus"), &self.programs().join("jubaclassifier")).unwrap();
+        copy_as("new", &program("jubaclassifier"), &self.programs().join("jubaclassifier"))
+            .unwrap();
         "for id in $(pgrep -x jubaclassifier); do tail -n 1 /proc/$id/exe; done | grep -c 'release new'"
     }
 
@@ -168,7 +184,15 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.write_inventory(3, "");
     cluster.plan(&[], 2);
     cluster.converge(&[]);
-    cluster.check();
+    let report = cluster.check().err;
+    for (line, count) in [
+        ("jubatus-1.1.1, classifier demo, peers 2, servers with the model 1", 3),
+        ("ZooKeeper 3.8.0, leader, clients ", 1),
+        ("ZooKeeper 3.8.0, follower, clients ", 2),
+    ] {
+        assert_eq!(report.matches(line).count(), count, "{report}");
+    }
+    cluster.hosts.sh(0, "! systemctl cat jubavisor");
     (0..3).for_each(|index| cluster.expect_responding(index, &cluster.nodes(3)));
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect_exit(0);
     assert!(cluster.nodes(3).iter().all(|node| status.err.contains(node)), "{}", status.err);
@@ -179,16 +203,18 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
         format!("/usr/share/zookeeper/bin/zkCli.sh -server 127.0.0.1:2181 {create} 2>&1 || true");
     assert!(cluster.hosts.sh(1, &again).contains("Node already exists"));
     let start = "$(systemctl show -P ExecStart jubaclassifier-demo-9199 | sed 's/.*argv\\[\\]=//; s/ ;.*//') 2>&1";
-    assert!(cluster.hosts.sh(1, &format!("! {start}")).contains("in use"));
+    let port_is_taken = if real_programs().is_some() { "using port" } else { "in use" };
+    assert!(cluster.hosts.sh(1, &format!("! {start}")).contains(port_is_taken));
     cluster.plan(&[], 0);
 
     // A host that is excluded by --limit or unreachable stays in zoo.cfg and in the connection
     // string.
     let follower = (cluster.leader(3).unwrap() + 1) % 3;
     let follower_name = format!("juba-{follower}");
-    cluster
-        .hosts
-        .sh(follower, "rm /etc/zookeeper/conf/zoo.cfg /etc/systemd/system/jubavisor.service");
+    cluster.hosts.sh(
+        follower,
+        "rm /etc/zookeeper/conf/zoo.cfg /etc/systemd/system/jubaclassifier_proxy.service",
+    );
     cluster.converge(&["--limit", &follower_name]);
     cluster.plan(&[], 0);
     let unreachable = unreachable_inventory(&cluster.checkout, "juba-0");
@@ -252,14 +278,13 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     );
     cluster.converge(&[]);
     cluster.expect_responding(0, &cluster.nodes(3));
-    assert!(
-        (0..3).all(|_| cluster.query_proxy(0)["method"] == "PA"),
-        "a server has the old configuration"
-    );
+    let methods = cluster.client(0).servers().into_values().map(|server| server.method);
+    assert_eq!(Vec::from_iter(methods), ["PA"; 3]);
 
     // The cluster is stopped and started.
     cluster.converge(&["-e", "jubatus_state=stopped"]);
-    assert_eq!(cluster.query_proxy(0)["error"], "no server is alive");
+    cluster.expect_responding(0, &[]);
+    cluster.hosts.sh(0, "systemctl is-active jubaclassifier_proxy");
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect_exit(0);
     assert!(!cluster.nodes(3).iter().any(|node| status.err.contains(node)), "{}", status.err);
     cluster.converge(&[]);
@@ -273,7 +298,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     }
     let leader = cluster.leader(2).unwrap();
     cluster.expect_responding(0, &cluster.nodes(3));
-    cluster.train(0, "kept");
+    cluster.train(3, "kept");
     cluster.write_inventory(4, "");
     cluster.converge_as_planned();
     let start_time = |index: &usize| -> u64 {
@@ -281,7 +306,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
         cluster.hosts.sh(*index, show).trim().parse().unwrap()
     };
     assert_eq!((0..3).max_by_key(start_time), Some(leader));
-    cluster.expect_model(4, "kept");
+    cluster.expect_model(4, &["kept"]);
     cluster.check();
     cluster.expect_responding(3, &cluster.nodes(4));
 
@@ -303,11 +328,11 @@ fn one_machine_runs_three_servers() {
         .collect();
     cluster.expect_responding(0, &nodes);
 
-    cluster.train(0, "kept");
+    cluster.train(3, "kept");
     let count_upgraded = cluster.upgrade_servers();
     cluster.converge_as_planned();
     assert_eq!(cluster.hosts.sh(0, count_upgraded), "3\n");
-    cluster.expect_model(3, "kept");
+    cluster.expect_model(3, &["kept"]);
 
     // A program that does not start takes down only one server, even if it is applied again.
     std::fs::copy("/bin/false", cluster.programs().join("jubaclassifier")).unwrap();
@@ -321,7 +346,7 @@ fn one_machine_runs_three_servers() {
     }
     cluster.upgrade_servers();
     cluster.converge(&[]);
-    cluster.expect_model(3, "kept");
+    cluster.expect_model(3, &["kept"]);
 
     cluster.converge(&["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"]);
     cluster.expect_removed(1);
@@ -333,7 +358,7 @@ fn an_apply_fails_if_a_slow_zookeeper_restart_loses_the_model() {
     let cluster = Cluster::new(1);
     cluster.write_inventory(1, "");
     cluster.converge(&[]);
-    cluster.train(0, "lost");
+    cluster.train(1, "lost");
 
     let drop_in = "/run/systemd/system/zookeeper.service.d";
     cluster.hosts.sh(
@@ -349,7 +374,7 @@ fn an_apply_fails_if_a_slow_zookeeper_restart_loses_the_model() {
 
     cluster.converge(&[]);
     cluster.expect_responding(0, &cluster.nodes(1));
-    assert_eq!(cluster.query_proxy(0)["model"], json!([]));
+    cluster.expect_model(1, &[]);
 }
 
 #[test]
@@ -387,9 +412,62 @@ fn the_model_survives_an_upgrade_of_supervised_servers() {
     let cluster = Cluster::new(2);
     cluster.write_inventory(2, "    jubatus_launcher: jubactl\n");
     cluster.converge(&[]);
-    cluster.train(0, "kept");
+    cluster.train(2, "kept");
     let count_upgraded = cluster.upgrade_servers();
     cluster.converge_as_planned();
     (0..2).for_each(|index| assert_eq!(cluster.hosts.sh(index, count_upgraded), "1\n"));
-    cluster.expect_model(2, "kept");
+    cluster.expect_model(2, &["kept"]);
+
+    // An undo cannot repeat `jubactl`, so it is partial, and the next apply starts the servers.
+    cluster.engine(&["undo", "--yes"], &["playbooks/jubatus/site.yaml"], &[]).expect_exit(2);
+    std::fs::copy(program("jubaclassifier"), cluster.programs().join("jubaclassifier")).unwrap();
+    cluster.converge(&[]);
+    cluster.check();
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_model_survives_the_undo_of_a_rolling_change() {
+    let cluster = Cluster::new(3);
+    cluster.write_inventory(3, "");
+    cluster.converge(&[]);
+    cluster.train(3, "kept");
+    cluster
+        .converge(&["-e", r#"{"zookeeper_heap": "200m", "jubatus_environment": {"TZ": "UTC"}}"#]);
+    cluster.engine(&["undo", "--yes"], &["playbooks/jubatus/site.yaml"], &[]).expect_exit(0);
+    cluster.expect_model(3, &["kept"]);
+    cluster.check();
+    cluster.plan(&[], 0);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_supervisor_that_lost_its_registration_is_repaired() {
+    let cluster = Cluster::new(1);
+    cluster.write_inventory(1, "    jubatus_launcher: jubactl\n");
+    cluster.converge(&[]);
+    let name = format!("{}_9198", cluster.hosts.address(0));
+    let sessions = || cluster.hosts.sh(0, "curl -sS http://127.0.0.1:8080/commands/dump");
+    assert!(sessions().contains(&name), "a new supervisor keeps its own registration");
+
+    // The new process finds its predecessor's registration, which expires later.
+    cluster.hosts.sh(0, "systemctl kill -s KILL jubavisor");
+    poll_for(TIMEOUT, || (!sessions().contains("/nodes/")).then_some(())).unwrap();
+    cluster.converge(&[]);
+    assert!(!sessions().contains(&name), "{}", sessions());
+    cluster.check();
+
+    // The repair keeps the only copy of the model, and drops the registration of a lost host.
+    cluster.train(1, "kept");
+    cluster.zookeeper(&format!("delete /jubatus/supervisors/{name}"));
+    cluster.zookeeper("create /jubatus/supervisors/127.0.0.2_9198 'registered by the playbook'");
+    cluster.converge_as_planned();
+    assert_eq!(cluster.zookeeper("ls /jubatus/supervisors"), format!("[{name}]\n"));
+    cluster.expect_model(1, &["kept"]);
+
+    cluster.converge(&["-e", "jubatus_state=stopped"]);
+    cluster.write_inventory(1, "");
+    cluster.converge(&[]);
+    cluster.hosts.sh(0, "! systemctl cat jubavisor && ! pgrep -x jubavisor");
+    assert_eq!(cluster.zookeeper("ls /jubatus/supervisors"), "[]\n");
 }

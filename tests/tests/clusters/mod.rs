@@ -6,6 +6,7 @@ mod engines;
 mod ethereum;
 mod geth;
 mod jubatus;
+mod jubatus_client;
 mod kubernetes;
 mod machine_lifecycle;
 mod machines;

@@ -6,7 +6,10 @@
   systemd_unit:
     name: "{{ item }}"
     state: absent
-  loop: "{{ jubatus_ports | map('regex_replace', '^', jubatus_server ~ '-' ~ jubatus_name ~ '-') | list + [jubatus_server ~ '_proxy', 'jubavisor'] }}"
+  loop: "{{ jubatus_ports | map('regex_replace', '^', jubatus_server ~ '-' ~ jubatus_name ~ '-') | list + [jubatus_server ~ '_proxy'] }}"
+
+- name: Remove the supervisor
+  import_tasks: remove_supervisor.yaml
 
 - name: Close the ports
   firewall:
@@ -30,7 +33,7 @@
   file:
     path: "{{ item }}"
     state: absent
-  loop: "{{ [jubatus_home] + (jubatus_installed if jubatus_programs | length > 0 else []) }}"
+  loop: "{{ [jubatus_home] + ((jubatus_installed + [jubatus_path ~ '/jubavisor']) | unique if jubatus_programs | length > 0 else []) }}"
 
 - name: Remove the user
   user:

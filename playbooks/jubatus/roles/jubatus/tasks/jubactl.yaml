@@ -10,6 +10,9 @@
     port: "{{ jubatus_visor_port }}"
     timeout: "{{ jubatus_timeout }}"
 
+- name: Keep the supervisor registered
+  import_tasks: register_supervisor.yaml
+
 - name: Wait until the supervisors are registered
   include_tasks: supervisors.yaml
 

@@ -48,7 +48,12 @@
 - name: Run the supervisor
   import_tasks: supervisor_unit.yaml
   vars:
-    jubatus_restart_now: "{{ not jubatus_uses_jubactl or jubatus_state == 'stopped' }}"
+    jubatus_restart_now: "{{ jubatus_state == 'stopped' }}"
+  when: jubatus_uses_jubactl
+
+- name: Remove a supervisor that is not used
+  import_tasks: remove_supervisor.yaml
+  when: not jubatus_uses_jubactl
 
 - name: Start the servers that are not running
   import_tasks: server_units.yaml

@@ -38,6 +38,7 @@
 
 - name: Wait until the supervisors are registered
   import_tasks: supervisors.yaml
+  when: jubatus_uses_jubactl
 
 - name: Wait until exactly the expected proxies are registered
   znode:

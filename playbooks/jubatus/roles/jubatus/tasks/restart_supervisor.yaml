@@ -1,8 +1,6 @@
 - name: Restart one supervisor and its servers, or stop all hosts
   any_errors_fatal: true
   when: inventory_hostname == jubatus_turn.host and jubatus_turn.port in jubatus_outdated
-  vars:
-    jubatus_own_pattern: "({{ jubatus_supervisors | map('regex_replace', '_.*', '') | map('regex_escape') | join('|') }})_"
   block:
     - name: Wait until another host has the model
       znode:
@@ -37,6 +35,9 @@
       wait_for:
         port: "{{ jubatus_visor_port }}"
         timeout: "{{ jubatus_timeout }}"
+
+    - name: Keep the restarted supervisor registered
+      import_tasks: register_supervisor.yaml
 
     - name: Start the supervisor's servers again
       command: "{{ jubatus_jubactl_start }}"

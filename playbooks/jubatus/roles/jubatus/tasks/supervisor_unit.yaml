@@ -1,7 +1,6 @@
 - name: Run the supervisor under systemd
   systemd_unit:
     name: jubavisor
-    # The description names the launcher, so that switching to systemd restarts the supervisor, which ends its servers.
     unit: "{{ jubatus_unit | combine({'Description': 'Jubatus supervisor, servers started by ' ~ jubatus_launcher}) }}"
     service:
       User: "{{ jubatus_user }}"
@@ -12,6 +11,8 @@
       RestartSec: 1
     install:
       WantedBy: multi-user.target
-    watch: "{{ [jubatus_home ~ '/' ~ jubatus_type ~ '-' ~ jubatus_name ~ '.json', jubatus_path ~ '/' ~ jubatus_server] if jubatus_uses_jubactl else [] }}"
+    watch:
+      - "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
+      - "{{ jubatus_path }}/{{ jubatus_server }}"
     restart_on_change: "{{ jubatus_restart_now }}"
   register: jubatus_supervisor

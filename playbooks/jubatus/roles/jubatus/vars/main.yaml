@@ -1,12 +1,15 @@
 jubatus_uses_jubactl: "{{ jubatus_launcher == 'jubactl' }}"
 # A supervisor gives its servers the 16 ports after its own, in rotation.
 jubatus_supervised_ports: "{{ range(jubatus_visor_port | int + 1, jubatus_visor_port | int + 17) | list }}"
-jubatus_all_ports: "{{ (jubatus_supervised_ports if jubatus_uses_jubactl else jubatus_ports) + [jubatus_proxy_port, jubatus_visor_port] }}"
+jubatus_all_ports: "{{ (jubatus_supervised_ports + [jubatus_visor_port] if jubatus_uses_jubactl else jubatus_ports) + [jubatus_proxy_port] }}"
+# The registration that the playbook creates for a supervisor that has lost its own.
+jubatus_substitute: /jubatus/supervisors/{{ jubatus_address }}_{{ jubatus_visor_port }}
+jubatus_substitute_value: registered by the playbook
 jubatus_server: juba{{ jubatus_type }}
 jubatus_configuration: /jubatus/config/{{ jubatus_type }}/{{ jubatus_name }}
 jubatus_actors: /jubatus/actors/{{ jubatus_type }}/{{ jubatus_name }}
 jubatus_installed: >-
-  {{ ([jubatus_path] | product(['jubavisor', jubatus_server, jubatus_server ~ '_proxy'] + (['jubactl'] if jubatus_uses_jubactl else [])))
+  {{ ([jubatus_path] | product([jubatus_server, jubatus_server ~ '_proxy'] + (['jubavisor', 'jubactl'] if jubatus_uses_jubactl else [])))
      | map('join', '/') | list }}
 jubatus_variables: "{{ jubatus_environment.items() | map('join', '=') | map('to_json') | list }}"
 jubatus_common: --zookeeper {{ jubatus_zookeeper }} --listen_addr {{ jubatus_address }}
@@ -25,6 +28,8 @@ jubatus_jubactl_start: >-
   {{- ' --listen_if ' ~ jubatus_interface if jubatus_interface else '' }}
 jubatus_may_have_servers: "{{ jubatus_server_count > 0 or jubatus_has_run.children is defined }}"
 jubatus_active: "{{ jubatus_actives.children | default([]) }}"
+# Matches the registrations of this host, under any of its addresses.
+jubatus_own_pattern: "({{ jubatus_supervisors | map('regex_replace', '_.*', '') | map('regex_escape') | join('|') }})_"
 # The processes that are restarted one after the other: servers, or supervisors with all their servers.
 jubatus_turns: >-
   {%- set turns = [] -%}

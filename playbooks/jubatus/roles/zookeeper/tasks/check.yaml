@@ -4,6 +4,13 @@
 - name: Check that there is a leader
   include_tasks: elected.yaml
 
+- name: Show the server's status
+  debug:
+    msg: >-
+      ZooKeeper {{ zookeeper_said.json.version.split('-') | first }}, {{ zookeeper_said.json.server_stats.server_state }},
+      clients {{ zookeeper_said.json.server_stats.num_alive_client_connections }},
+      transaction 0x{{ '%x' | format(zookeeper_said.json.server_stats.last_processed_zxid) }}
+
 - name: Write a test znode through one server
   znode:
     hosts: 127.0.0.1:{{ zookeeper_client_port }}

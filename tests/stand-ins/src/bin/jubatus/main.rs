@@ -28,7 +28,7 @@ use zookeeper::{Session, SessionError};
 
 /// The options of a proxy, which servers have too.
 #[derive(Parser)]
-#[command(about = "A stand-in for a Jubatus proxy", version)]
+#[command(about = "A stand-in for a Jubatus proxy", name = "jubatus-1.1.1", version = "(stand-in)")]
 struct NetworkOptions {
     /// ZooKeeper ensemble, as HOST:PORT,HOST:PORT; without it a server runs standalone
     #[arg(short, long, default_value = "")]
@@ -43,7 +43,11 @@ struct NetworkOptions {
 
 /// The options of a server.
 #[derive(Parser)]
-#[command(about = "A stand-in for a Jubatus server", version)]
+#[command(
+    about = "A stand-in for a Jubatus server",
+    name = "jubatus-1.1.1",
+    version = "(stand-in)"
+)]
 struct Options {
     #[command(flatten)]
     network: NetworkOptions,

@@ -17,6 +17,8 @@ use std::time::Duration;
 /// The number of ports after its own that a supervisor gives to servers.
 const MAX_SERVERS: u16 = 16;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The session timeout that the real supervisor requests.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(1024);
 
 #[derive(Parser)]
 #[command(about = "A stand-in for jubavisor")]
@@ -129,12 +131,13 @@ impl Supervisor {
 /// Runs `jubavisor` until it is killed or loses its session.
 pub(crate) fn run() -> Result<(), Error> {
     let SupervisorOptions { zookeeper, rpc_port } = SupervisorOptions::parse();
-    let mut session = Session::open(&zookeeper)?;
-    session.register(&format!(
-        "{}/{}_{rpc_port}",
-        Kind::Supervisor.registration_path(""),
-        first_address()?
-    ))?;
+    let mut session = Session::open_with_timeout(&zookeeper, SESSION_TIMEOUT)?;
+    let path =
+        format!("{}/{}_{rpc_port}", Kind::Supervisor.registration_path(""), first_address()?);
+    // The real supervisor also continues without a registration, and never tries again.
+    if !session.try_register(&path)? {
+        eprintln!("cannot register, because {path} exists");
+    }
     let address = format!("0.0.0.0:{rpc_port}");
     let listener = TcpListener::bind(&address).map_err(|e| Error::Io(address, e))?;
     let free_ports = (1..=MAX_SERVERS).filter_map(|offset| rpc_port.checked_add(offset)).collect();

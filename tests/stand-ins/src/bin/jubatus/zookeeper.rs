@@ -37,6 +37,7 @@ pub(crate) enum SessionError {
 /// One session.
 pub(crate) struct Session {
     servers: String,
+    timeout: Duration,
     stream: TcpStream,
     id: i64,
     password: Vec<u8>,
@@ -46,8 +47,16 @@ pub(crate) struct Session {
 impl Session {
     /// Opens a session with one of the servers in `host:port,host:port`.
     pub(crate) fn open(servers: &str) -> Result<Session, SessionError> {
-        let (stream, id, password) = attach(servers, 0, &[0; 16])?;
-        Ok(Session { servers: servers.to_owned(), stream, id, password, xid: 0 })
+        Session::open_with_timeout(servers, SESSION_TIMEOUT)
+    }
+
+    /// Opens a session that expires after `timeout`, which ZooKeeper limits to 20 ticks.
+    pub(crate) fn open_with_timeout(
+        servers: &str,
+        timeout: Duration,
+    ) -> Result<Session, SessionError> {
+        let (stream, id, password) = attach(servers, timeout, 0, &[0; 16])?;
+        Ok(Session { servers: servers.to_owned(), timeout, stream, id, password, xid: 0 })
     }
 
     /// Keeps the session alive.
@@ -78,14 +87,19 @@ impl Session {
     /// Creates an ephemeral node and its persistent parents. Waits for any node left by an earlier
     /// session to expire.
     pub(crate) fn register(&mut self, path: &str) -> Result<(), SessionError> {
-        for (at, _) in path.char_indices().skip(1).filter(|(_, c)| *c == '/') {
-            self.create(&path[..at], false)?;
-        }
-        while !self.create(path, true)? && self.owner(path)? != Some(self.id) {
+        while !self.try_register(path)? && self.owner(path)? != Some(self.id) {
             self.ping()?;
             std::thread::sleep(Duration::from_millis(300));
         }
         Ok(())
+    }
+
+    /// Creates an ephemeral node and its persistent parents. Returns `false` if it already exists.
+    pub(crate) fn try_register(&mut self, path: &str) -> Result<bool, SessionError> {
+        for (at, _) in path.char_indices().skip(1).filter(|(_, c)| *c == '/') {
+            self.create(&path[..at], false)?;
+        }
+        self.create(path, true)
     }
 
     /// Creates a node. Returns `false` if it already exists.
@@ -124,7 +138,7 @@ impl Session {
                 Ok((code, _)) => return Err(SessionError::Refused(code)),
                 Err(_) => {
                     (self.stream, self.id, self.password) =
-                        attach(&self.servers, self.id, &self.password)?
+                        attach(&self.servers, self.timeout, self.id, &self.password)?
                 }
             }
         }
@@ -152,14 +166,15 @@ impl Session {
 /// Resumes a session on the first server that accepts it, or opens a new one.
 fn attach(
     servers: &str,
+    timeout: Duration,
     id: i64,
     password: &[u8],
 ) -> Result<(TcpStream, i64, Vec<u8>), SessionError> {
-    let deadline = Instant::now() + SESSION_TIMEOUT;
+    let deadline = Instant::now() + timeout;
     let mut last_error = String::from("none is named");
     loop {
         for server in servers.split(',') {
-            match handshake(server, id, password) {
+            match handshake(server, timeout, id, password) {
                 // A timeout of zero means that the session has expired.
                 Ok((_, 0, ..)) => return Err(SessionError::Expired),
                 Ok((stream, _, id, password)) => return Ok((stream, id, password)),
@@ -175,6 +190,7 @@ fn attach(
 
 fn handshake(
     server: &str,
+    timeout: Duration,
     id: i64,
     password: &[u8],
 ) -> std::io::Result<(TcpStream, i32, i64, Vec<u8>)> {
@@ -185,7 +201,7 @@ fn handshake(
     hello
         .int(0)
         .long(0)
-        .int(SESSION_TIMEOUT.as_millis().try_into().unwrap_or(i32::MAX))
+        .int(timeout.as_millis().try_into().unwrap_or(i32::MAX))
         .long(id)
         .buffer(password);
     send(&mut stream, &hello.0)?;
