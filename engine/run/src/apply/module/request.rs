@@ -21,6 +21,7 @@ use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_depends_on_check_mode, mark_result_as_predicted};
 use contract::module::{Effects, Module};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
+use host::unstable::Precondition;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
 use plan::event::Event;
@@ -241,6 +242,9 @@ pub(crate) async fn send_with_journal_step(
     }
     if traits.gathers_standard_facts || traits.runs_external_module {
         request.python_candidates = super::python_choice::python_candidates(ctx, scope, target);
+    }
+    if ctx.batch.is_for_former_host() && (traits.manages_service || traits.controls_systemd_units) {
+        request.precondition = Some(Encoded::new(&Precondition::ServiceIsRunning));
     }
     request.secrets.hides_diff = ctx.evaluate_diff(scope) == Some(false);
     let is_delegated = target.connection.host != ctx.host;
@@ -520,6 +524,7 @@ async fn send_in_order(
             return Err(too_early_error());
         }
         let _permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
+        ctx.run.guard_revocations(target, &mut request).await?;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
     // Its refusal is final, unlike that of a request that was only sent too early.
@@ -529,8 +534,13 @@ async fn send_in_order(
         return Err(too_early_error());
     }
     let send_guard = ctx.send_lock.lock().await;
-    ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
+    ctx.slot.wait_for_route(&target.connection, target.user.as_ref()).await;
     let permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
+    // The guard may start the agent, so it waits for the same conditions as the request.
+    if !ctx.may_send(scope) {
+        return Err(too_early_error());
+    }
+    let guarded = ctx.run.guard_revocations(target, &mut request).await;
     // Decide this before calling `may_send`, which accounts for every earlier change once the turn
     // is open.
     let is_probe = request.is_live() && ctx.may_only_probe();
@@ -551,13 +561,11 @@ async fn send_in_order(
         && !ctx.is_repeated_check)
         .then(|| ctx.queue_position());
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
-    let sent_request = remote::unstable::send_request(
-        &ctx.run.remotes,
-        &target.connection,
-        target.user.as_ref(),
-        request,
-    )
-    .await;
+    let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
+    let sent_request = match guarded {
+        Ok(()) => remote::unstable::send_request(remotes, &target.connection, user, request).await,
+        Err(error) => Err(error),
+    };
     if let Ok(sent_request) = &sent_request {
         scope.pending.iter().for_each(|pending| pending.set_sent());
         ctx.slot.set_remote(target.delegate.is_none() && !sent_request.is_local);

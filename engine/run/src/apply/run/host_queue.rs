@@ -9,7 +9,6 @@ use crate::graph::scheduler::ReleaseHandle;
 use crate::vars::{ExpectedEffects, PendingView};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
-use protocol::wire::Request;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, Weak};
@@ -323,19 +322,13 @@ impl QueueSlot {
     }
 
     /// Records the step's connection and user. First waits for the earlier steps if any of them
-    /// uses a different route, or if `request` removes a user. A single agent keeps its own
-    /// requests in order.
-    pub(crate) async fn wait_for_route(
-        &self,
-        connection: &Connection,
-        user: Option<&Become>,
-        request: &Request,
-    ) {
+    /// uses a different route. A single agent keeps its own requests in order.
+    pub(crate) async fn wait_for_route(&self, connection: &Connection, user: Option<&Become>) {
         let is_same = |route: &Arc<Route>| route.0 == *connection && route.1.as_ref() == user;
         let uses_same_agent = lock(&self.queue.state)
             .steps_before(self.number)
             .all(|step| step.route.as_ref().is_none_or(is_same));
-        if !uses_same_agent || remote::unstable::removes_user(request) {
+        if !uses_same_agent {
             self.wait_for_earlier_steps().await;
         }
         let mut state = lock(&self.queue.state);
