@@ -5,7 +5,7 @@ use super::new_content::NewContent;
 use super::outline;
 use host::files::content::desired::{is_displayed_digest, parse_displayed_digest};
 use plan::{PlannedChange, PlannedField};
-use protocol::change::Action;
+use protocol::change::{Action, PACKAGE_LISTS};
 use protocol::model::format1::is_unknown;
 use terminal::escape;
 
@@ -31,6 +31,8 @@ pub(super) struct Attributes {
     pub(super) long: Vec<String>,
     /// Added and removed lines.
     pub(super) diff_lines: String,
+    /// The entry of `short` that says where those lines start.
+    position: Option<String>,
     /// The content of a new file, unless it is short enough for `diff_lines`.
     pub(super) new_content: Option<NewContent>,
 }
@@ -40,6 +42,10 @@ impl Attributes {
     /// `shows_context` keeps the context lines of diffs, and digests.
     fn of(change: &PlannedChange, shows_context: bool) -> Attributes {
         let mut attributes = Attributes::default();
+        // Their only field is a Unix time.
+        if change.kind == PACKAGE_LISTS && !shows_context {
+            return attributes;
+        }
         for field in change.notable_fields() {
             let name = escape::escape_single_line(&field.name);
             if let Some(size) = binary_content_size(field).filter(|_| !shows_context) {
@@ -63,6 +69,9 @@ impl Attributes {
                 let (note, lines) = shortened.unwrap_or((None, text));
                 if outline::is_argument_diff(change, field) && !lines.is_empty() {
                     attributes.diff_lines.push_str(&format!("{name}:\n"));
+                }
+                if note.is_some() && !lines.is_empty() {
+                    attributes.position.clone_from(&note);
                 }
                 attributes.short.extend(note);
                 attributes.diff_lines.push_str(&lines);
@@ -95,7 +104,11 @@ impl Attributes {
         attributes
     }
 
-    fn extend(&mut self, other: Attributes) {
+    fn extend(&mut self, mut other: Attributes) {
+        if let Some(position) = other.position.filter(|_| !self.diff_lines.is_empty()) {
+            other.short.retain(|note| *note != position);
+            self.diff_lines.push_str(&format!("@@ {position}\n"));
+        }
         self.short.extend(other.short);
         self.long.extend(other.long);
         self.diff_lines.push_str(&other.diff_lines);
@@ -246,6 +259,39 @@ mod tests {
             seal: None,
         };
         shorten_content_diff(&field, action, text)
+    }
+
+    fn update(kind: &str, field: &str, diff: Option<&str>) -> Attributes {
+        let field = PlannedField {
+            name: field.into(),
+            before: Value::Int(1),
+            after: Value::Int(2),
+            diff: diff.map(Into::into),
+            partial: None,
+            seal: None,
+        };
+        let change = PlannedChange {
+            action: Action::Update,
+            kind: kind.into(),
+            name: "a".into(),
+            fields: vec![field],
+            needed: false,
+            brought_by: None,
+        };
+        Attributes::of(&change, false)
+    }
+
+    #[test]
+    fn a_second_edit_has_its_position_above_its_lines() {
+        let mut edits = update("file", "content", Some("@@ -1 +1 @@\n-a\n+b\n"));
+        edits.extend(update("file", "content", Some("@@ -7 +7 @@\n-c\n+d\n")));
+        assert_eq!(edits.short, ["line 1"]);
+        assert_eq!(edits.diff_lines, "-a\n+b\n@@ line 7\n-c\n+d\n");
+    }
+
+    #[test]
+    fn package_lists_have_no_timestamp() {
+        assert!(update(PACKAGE_LISTS, "fetched", None).short.is_empty());
     }
 
     #[test]

@@ -104,6 +104,16 @@ impl WrappedLine {
         }
     }
 
+    /// Appends text that a terminal breaks at its commas. In a file it stays whole.
+    pub(crate) fn add_list(&mut self, text: &str) {
+        if !self.splits_items {
+            return self.add_painted("", text, str::to_owned);
+        }
+        for (index, item) in text.split(", ").enumerate() {
+            self.add_item(if index == 0 { "" } else { ", " }, item, str::to_owned);
+        }
+    }
+
     /// Appends a word. On a terminal, a path that is longer than a line is broken after a slash.
     fn add_word(&mut self, separator: &str, word: &str, paint: &impl Fn(&str) -> String) {
         if !self.splits_items || self.continuation_indent + word.chars().count() < self.width {
@@ -150,6 +160,14 @@ mod tests {
         };
         assert_eq!(lay_out(true), "  + file /srv/\n      validator/config/\n      genesis.json\n");
         assert_eq!(lay_out(false), "  + file /srv/validator/config/genesis.json\n");
+    }
+
+    #[test]
+    fn a_count_stays_with_its_noun() {
+        let mut line =
+            WrappedLine { splits_items: true, ..WrappedLine::new(0, "", str::to_owned, 2, 18) };
+        line.add_list("10 to create, 2 to run.");
+        assert_eq!(line.finish(), "10 to create,\n  2 to run.\n");
     }
 
     #[test]

@@ -25,7 +25,9 @@ pub(super) fn write<'a>(
     if let Some(message) = leftovers::undeclared_message(&plan.left).filter(|_| !is_diff) {
         write_prose(out, &escape_single_line(&message));
     }
-    write_prose(out, &escape_single_line(&overview.title()));
+    let mut title = WrappedLine::new(0, "", str::to_owned, "Plan: ".len(), style.width);
+    title.add_list(&escape_single_line(&overview.title()));
+    out.push_str(&title.finish());
     for change in destructive::collect(overview, outline) {
         let text = describe_destruction(&change, if style.all { usize::MAX } else { MAX_NAMED });
         write_indented(out, &text, |text| paint.red(text), style);
