@@ -1,14 +1,19 @@
 //! `engine test`: checks idempotence, drift repair and removal of playbooks on disposable hosts.
 
+mod old_revision;
+mod upgrade;
+
 use super::apply;
 use super::exit::CommandResult;
 use super::machines::MachineScope;
 use super::plan::{run_exit_code, run_plan};
 use super::rules::{EXIT_REJECTED, InventoryRules, destructive_test_violation};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
+use super::setup::passwords::enable_answer_cache;
 use super::setup::runtime::runtime;
 use super::setup::session::Session;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED};
+use old_revision::OldRevision;
 use plan::event::{Observer, Observers};
 use plan::{Plan, Recorder};
 use report::live::ProgressDisplay;
@@ -28,6 +33,9 @@ use terminal::wrap;
 /// them. Finally, removes the resources that the playbooks created. Exits with code 3 if any step
 /// fails.
 ///
+/// With `--from`, tests an upgrade instead: applies that revision, applies the work tree through a
+/// saved plan, and checks that a new plan is empty and that no systemd unit has failed.
+///
 /// Declared virtual machines that do not exist are created for the test and removed afterwards.
 ///
 /// This command deliberately breaks things. Never run it on hosts that are in use.
@@ -39,6 +47,12 @@ pub(super) struct Test {
     /// Skip the final removal step and keep the applied resources and any new virtual machines
     #[arg(long)]
     keep: bool,
+    /// Test the upgrade from this git revision to the work tree
+    #[arg(long, value_name = "REVISION")]
+    from: Option<String>,
+    /// Apply the copy of a revision that standard input describes (used by `--from`)
+    #[arg(long, hide = true)]
+    apply_old_revision: bool,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
     #[command(flatten, next_help_heading = "Playbook options")]
@@ -46,6 +60,8 @@ pub(super) struct Test {
     #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
+
+const IDEMPOTENCE_STEP: &str = "a plan has nothing more to do";
 
 /// A step's result: `Ok` with extra detail if it passed, or `Err` with the reason if it failed.
 type StepResult = Result<String, String>;
@@ -63,6 +79,10 @@ struct TestRun<'a> {
 
 impl Test {
     pub(super) fn run(&self) -> CommandResult {
+        if self.apply_old_revision {
+            return old_revision::apply_in_this_process(self);
+        }
+        enable_answer_cache();
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         let hosts = session.require_selected_hosts("all")?;
         if InventoryRules::for_session(&session)
@@ -70,12 +90,18 @@ impl Test {
         {
             return Ok(EXIT_REJECTED);
         }
+        let old =
+            self.from.as_deref().map(|name| OldRevision::export(name, &session)).transpose()?;
         if !self.confirm_destructive_test(&hosts)? {
             eprint("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
-        MachineScope::for_session(&session)?
-            .with_test_machines(session, self.keep, |session| self.run_steps(session, hosts))
+        MachineScope::for_session(&session)?.with_test_machines(session, self.keep, |session| {
+            match &old {
+                Some(old) => upgrade::run(self, old, &session, &hosts),
+                None => self.run_steps(session, hosts),
+            }
+        })
     }
 
     fn run_steps(&self, session: Session, hosts: Vec<String>) -> CommandResult {
@@ -83,24 +109,16 @@ impl Test {
             TestRun { test: self, connection: self.connection.clone(), session, hosts };
         let steps: [(&str, Step<'_>); 4] = [
             ("an apply succeeds", TestRun::check_apply),
-            ("a plan has nothing more to do", TestRun::check_idempotence),
+            (IDEMPOTENCE_STEP, TestRun::check_idempotence),
             (
                 "drift detects deliberate changes, and an apply repairs them",
                 TestRun::check_drift_repair,
             ),
             ("created resources can be removed", TestRun::check_removal),
         ];
-        let paint = Paint::stdout();
         for (description, step) in steps.into_iter().take(if self.keep { 3 } else { 4 }) {
-            match step(&mut test_run)? {
-                Ok(details) => {
-                    let line = format!("{}  {description}{details}\n", paint.green("passed"));
-                    print(&wrap::for_stdout(&line));
-                }
-                Err(reason) => {
-                    print(&format!("{}  {description}\n{reason}\n", paint.red("failed")));
-                    return Ok(EXIT_FAILED);
-                }
+            if !report_step(description, step(&mut test_run)?) {
+                return Ok(EXIT_FAILED);
             }
         }
         Ok(EXIT_DONE)
@@ -117,9 +135,12 @@ impl Test {
         } else {
             format!("{} hosts ({}, …)", hosts.len(), hosts[0])
         };
-        let warning = format!(
-            "this test is destructive on {hosts_description}: it changes, stops and finally removes the resources that these playbooks manage"
-        );
+        let effect = if self.from.is_some() {
+            "applies an older revision of these playbooks, and then the current one"
+        } else {
+            "changes, stops and finally removes the resources that these playbooks manage"
+        };
+        let warning = format!("this test is destructive on {hosts_description}: it {effect}");
         if Terminal::open().is_none() {
             return Err(vec![
                 Diagnostic::input(warning)
@@ -144,24 +165,14 @@ impl TestRun<'_> {
         // Each become user has a separate ledger, so later steps need `become` too.
         self.connection.becomes |= run.used_become();
         Ok(match run_exit_code(&run) {
-            EXIT_DONE => Ok(format!(
-                " ({})",
-                text::summary(&plan).trim_start_matches("Plan: ").trim_end_matches('.')
-            )),
+            EXIT_DONE => Ok(summarize(&plan)),
             _ => Err(failures),
         })
     }
 
     /// Checks idempotence: a new plan must succeed and have no changes.
     fn check_idempotence(&mut self) -> Result<StepResult, Vec<Diagnostic>> {
-        let (plan, run) =
-            run_plan(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
-        let is_idempotent = run_exit_code(&run) == EXIT_DONE && !plan.totals().has_work();
-        Ok(if is_idempotent {
-            Ok(String::new())
-        } else {
-            Err(text::render(&plan, Paint::stdout()))
-        })
+        check_empty_plan(&self.new_session()?)
     }
 
     /// Tampers with managed resources on the hosts, then checks that drift reports all of them and
@@ -251,6 +262,30 @@ impl TestRun<'_> {
         // Resources that are kept are reported as warnings.
         Ok(Ok(format!(" ({})", pluralize(plan.totals().delete + plan.totals().update, "resource"))))
     }
+}
+
+/// Prints a step's result, and returns true if it has passed.
+fn report_step(description: &str, result: StepResult) -> bool {
+    let paint = Paint::stdout();
+    match &result {
+        Ok(details) => {
+            let line = format!("{}  {description}{details}\n", paint.green("passed"));
+            print(&wrap::for_stdout(&line));
+        }
+        Err(reason) => print(&format!("{}  {description}\n{reason}\n", paint.red("failed"))),
+    }
+    result.is_ok()
+}
+
+/// Returns the totals of a plan, as the details of a step.
+fn summarize(plan: &Plan) -> String {
+    format!(" ({})", text::summary(plan).trim_start_matches("Plan: ").trim_end_matches('.'))
+}
+
+fn check_empty_plan(session: &Session) -> Result<StepResult, Vec<Diagnostic>> {
+    let (plan, run) = run_plan(session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+    let is_empty = run_exit_code(&run) == EXIT_DONE && !plan.totals().has_work();
+    Ok(if is_empty { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
 }
 
 /// Applies a session's playbooks quietly. Returns the recorded changes, the run, and the text of

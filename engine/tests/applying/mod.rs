@@ -16,4 +16,5 @@ mod run_task;
 mod ssh;
 mod tags;
 mod test_command;
+mod test_upgrade;
 mod vms;

@@ -9,6 +9,7 @@ pub(crate) mod pending_handlers;
 pub(crate) mod projects;
 pub(crate) mod prune;
 mod record;
+pub(crate) mod test_hosts;
 mod undo;
 pub(crate) mod work_left;
 

@@ -1,6 +1,7 @@
 //! A run of playbooks: the state shared by all its plays, tasks and hosts.
 
 pub(crate) mod access;
+pub(crate) mod allowed_hosts;
 pub(crate) mod batch;
 pub(crate) mod confirmation;
 pub(crate) mod connection_options;

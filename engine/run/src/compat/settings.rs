@@ -231,6 +231,7 @@ fn options(settings: Settings, more: MoreSettings) -> RunOptions {
         prune_selection: Default::default(),
         prune_decision: None,
         prunes_after_plays: false,
+        allowed_hosts: None,
         lists_as_released: false,
         unhealthy_hosts: Default::default(),
         resumes: settings.resumes,

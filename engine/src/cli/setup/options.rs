@@ -31,6 +31,9 @@ pub(crate) struct InventoryOptions {
     /// Whether the inventory keeps the definitions that later ones replace.
     #[arg(skip)]
     pub(crate) records_origins: bool,
+    /// If set, connections to other hosts are refused.
+    #[arg(skip)]
+    pub(crate) allowed: Option<run::unstable::AllowedHosts>,
 }
 
 /// Options that supply vault passwords.

@@ -24,6 +24,16 @@ pub(crate) fn enable_answer_cache() {
     ANSWERS.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_default();
 }
 
+/// Returns the cached answers, for a child process that needs the same passwords.
+pub(crate) fn cached_answers() -> BTreeMap<String, String> {
+    ANSWERS.lock().unwrap_or_else(PoisonError::into_inner).clone().unwrap_or_default()
+}
+
+/// Uses the answers of the parent process instead of prompting.
+pub(crate) fn use_answers(answers: BTreeMap<String, String>) {
+    *ANSWERS.lock().unwrap_or_else(PoisonError::into_inner) = Some(answers);
+}
+
 /// Prompts for a password without echo, or reads a line from stdin if it is not a terminal.
 pub(crate) fn prompt_password(prompt: &str) -> Result<String> {
     let cache = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);

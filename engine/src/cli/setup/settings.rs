@@ -102,6 +102,7 @@ pub(super) fn resolve_run_options(
             .flag("ANSIBLE_ANY_ERRORS_FATAL", "defaults", "any_errors_fatal")
             .unwrap_or(false),
         limit: hosts.limit.clone(),
+        allowed_hosts: hosts.allowed.clone(),
         has_task_barriers: false,
         uses_ansible_behaviour: false,
         records_pending_handlers: true,

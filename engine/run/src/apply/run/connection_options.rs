@@ -122,6 +122,14 @@ impl<'a> ConnectionOptions<'a> {
 
     /// The connection to the host.
     pub(crate) fn connection(&self) -> Result<Connection> {
+        let connection = self.configured_connection()?;
+        if let Some(allowed) = &self.run.options.allowed_hosts {
+            allowed.check(&connection)?;
+        }
+        Ok(connection)
+    }
+
+    fn configured_connection(&self) -> Result<Connection> {
         let host = self.scope.host_name().unwrap_or_default().to_owned();
         self.run.fleet.check_variable_files(&host)?;
         let settings = &self.run.options;

@@ -31,6 +31,8 @@ pub struct RunOptions {
     pub ssh_args: Vec<String>,
     /// `host_key_checking`.
     pub host_key_checking: bool,
+    /// If set, connections to other hosts are refused.
+    pub allowed_hosts: Option<super::allowed_hosts::AllowedHosts>,
     /// `-T`, in seconds.
     pub connect_timeout_seconds: u64,
     /// `-b`.
