@@ -8,6 +8,7 @@
 //! A host first receives the smaller core agent, which has only the most common modules. See
 //! `handover.rs` for how the full agent takes over.
 
+mod announcement;
 mod contents;
 mod core_modules;
 mod handover;
@@ -19,8 +20,10 @@ mod panics;
 pub mod program;
 mod removal_size;
 mod runner;
+mod session;
 mod shutdown;
 mod streams;
+mod suspension;
 pub mod undo;
 pub(crate) mod work;
 
@@ -356,6 +359,7 @@ fn route_messages(
             ToAgent::FullAgent { hash, data, last } => download.add_chunk(hash, &data, last),
             ToAgent::NoFullAgent(why) => download.fail(why),
             ToAgent::Approval(is_approved) => blobs.send(Delivery::Approval(is_approved)).ok(),
+            ToAgent::Proceed => blobs.send(Delivery::Proceed).ok(),
             ToAgent::LaterPackages(names) => blobs.send(Delivery::LaterPackages(names)).ok(),
             ToAgent::Blob { hash, data, last } => {
                 blobs.send(Delivery::Chunk { hash, data: ChunkData::Bytes(data, last) }).ok()
@@ -394,8 +398,8 @@ fn route_messages(
                 run_lock::record_heartbeat();
                 continue;
             }
-            ToAgent::Stop => {
-                let _ = jobs.send(ToAgent::Stop);
+            last @ (ToAgent::Stop | ToAgent::Suspend { .. }) => {
+                let _ = jobs.send(last);
                 return Ok(());
             }
             job => jobs.send(job).ok(),

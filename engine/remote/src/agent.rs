@@ -6,6 +6,7 @@ pub(super) mod later_packages;
 pub(super) mod output_receivers;
 pub(super) mod overlay_holders;
 mod reader;
+mod suspension;
 pub(super) mod undeclared;
 mod upcoming_contents;
 
@@ -16,6 +17,7 @@ use super::frames::{read_frame, write_frames};
 use super::package_archives::SharedArchives;
 use super::startup::sealing;
 use approvals::Approvals;
+use futures::future::BoxFuture;
 use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
@@ -30,7 +32,7 @@ use protocol::wire::{Completion, FromAgent, HandlerQuery, Hello, Notification, R
 use reader::{Reader, exit_error};
 use std::collections::VecDeque;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use tokio::io::BufReader;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -66,6 +68,15 @@ pub(crate) struct Callbacks {
     pub(crate) later_packages: Arc<LaterPackages>,
     pub(crate) approvals: Arc<Approvals>,
     pub(crate) output: Arc<output_receivers::OutputReceivers>,
+    pub(crate) host: Option<Arc<dyn HostCallbacks>>,
+}
+
+/// The callbacks that involve other processes on the agent's host.
+pub(crate) trait HostCallbacks: Send + Sync {
+    /// Ends the agents that must not outlive a change by this one.
+    fn prepare_change(&self) -> BoxFuture<'_, ()>;
+    /// Describes the session that the agent would have if it started now.
+    fn new_session(&self) -> BoxFuture<'_, Option<protocol::wire::Session>>;
 }
 
 /// A user on a host. Its state files outlive the agents that write them.
@@ -84,6 +95,9 @@ pub(crate) struct Agent {
     pub(crate) file_system_id: String,
     /// The user that the agent runs as.
     pub(crate) user: String,
+    pub(crate) pid: u32,
+    /// The overlay that it had when it was suspended.
+    final_overlay: OnceLock<Vec<u8>>,
     /// The `become` settings that started it.
     pub(crate) started_as: Option<transport::Become>,
     /// The handlers that were pending on the host when the agent started.
@@ -158,7 +172,7 @@ impl Agent {
         let hello = tokio::time::timeout(START_TIMEOUT, handshake).await;
         let AgentProcess { stdin, stdout, stderr_tail, exit_code, full_agent, .. } = started;
         let stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
-        let Hello { user, pending_handlers, file_system_id, lock_response, notices, .. } =
+        let Hello { user, pid, pending_handlers, file_system_id, lock_response, notices, .. } =
             match hello {
                 Ok(Ok(Some(FromAgent::Hello(hello))))
                     if hello.version == messages::VERSION && hello.supports_wire =>
@@ -240,6 +254,8 @@ impl Agent {
             pending,
             exited,
             started_as: None,
+            pid,
+            final_overlay: OnceLock::new(),
             is_login_recorded: AtomicBool::new(false),
             ledger_names: Mutex::default(),
             task_owners: tokio::sync::Mutex::default(),
@@ -318,6 +334,9 @@ impl Agent {
     /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its
     /// memory.
     pub(crate) async fn take_overlay(&self) -> Result<Vec<u8>> {
+        if let Some(overlay) = self.final_overlay.get() {
+            return Ok(overlay.clone());
+        }
         match self.query_agent(&ToAgent::TakeOverlay).await? {
             FromAgent::Overlay(overlay) => Ok(overlay),
             _ => Err(agent_exited_error()),
@@ -533,7 +552,7 @@ impl Agent {
     /// Stops the agent at the end of the run. Waits only briefly for an idle remote agent, which
     /// saves a round trip.
     pub(crate) async fn stop_at_end_of_run(&self) {
-        let is_idle = lock(&self.pending).requests.is_empty();
+        let is_idle = self.is_idle();
         self.stop_with_timeout(if is_idle && !self.is_local() {
             SSH_FLUSH_TIMEOUT
         } else {
@@ -545,7 +564,7 @@ impl Agent {
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
     /// `timeout` for its exit.
     async fn stop_with_timeout(&self, timeout: Duration) {
-        let is_idle = lock(&self.pending).requests.is_empty();
+        let is_idle = self.is_idle();
         let final_frame =
             if is_idle { ToAgent::Stop.to_frame().unwrap_or_default() } else { CLOSE };
         let _ = self.frames.send(final_frame).await;

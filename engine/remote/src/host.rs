@@ -1,23 +1,25 @@
 //! One host of a run: its transport and its agents, one for each user.
 
+mod lifetime;
 mod planned_users;
 mod sessions;
 mod shared_agent;
 
 use super::agent::overlay_holders::OverlayHolders;
-use super::agent::{Agent, HostLedger, await_response};
+use super::agent::{Agent, Callbacks, HostLedger, await_response};
 use super::shared_once::SharedOnce;
 use super::startup::launcher::{LaunchState, Launcher};
 use super::timings::ConnectPhase;
-use super::{Shared, bootstrap, raw};
+use super::{Shared, raw};
 use futures::future::BoxFuture;
 use host::{Output, RollbackState};
 use language::diagnostic::{Diagnostic, Kind, Result};
+use lifetime::{AgentOrigin, TransientAgents, is_other_user};
 use protocol::hash_map::HashMap;
 use protocol::ledger;
 use protocol::messages::{self, AppliedPlanRecord, RunIdentity, UndeclaredResources};
 use protocol::unstable::name_service::{self, Key};
-use protocol::wire::{Completion, LedgerQuery, Mode, Operation, Request, ToAgent};
+use protocol::wire::{Completion, Mode, Request, ToAgent};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
@@ -34,6 +36,7 @@ pub(crate) struct Host {
     transport: SharedOnce<Transport>,
     launch_state: LaunchState,
     agents: Mutex<Agents>,
+    transient: TransientAgents,
     /// The agents that hold the plan's overlay.
     overlay_holders: Arc<OverlayHolders>,
     /// True once a plan has found that this connection cannot log in until the plan is applied.
@@ -59,6 +62,7 @@ impl Host {
             transport: SharedOnce::default(),
             launch_state: LaunchState::default(),
             agents: Mutex::default(),
+            transient: TransientAgents::default(),
             overlay_holders,
             login_needs_apply: AtomicBool::new(false),
             latest_session: Mutex::default(),
@@ -73,12 +77,11 @@ impl Host {
         user: Option<&Become>,
         mut request: Box<Request>,
     ) -> Result<SentRequest> {
-        // A user who changes their own account keeps the agent that runs the request.
-        let other_user =
-            || modified_user(&request).filter(|name| user.is_none_or(|user| user.user != *name));
-        if let Some(name) = removed_user(&request).or_else(other_user) {
-            Box::pin(self.stop_agents_of_user(&name)).await;
-        }
+        let _in_use = if is_other_user(user) && self.become_user(user).is_some() {
+            Some(self.transient.in_use.read().await)
+        } else {
+            None
+        };
         // Retry the login only once the apply has begun, as it may have created the user. Repeated
         // failed logins would look like an attack.
         self.login_needs_apply.fetch_and(!request.is_live(), Ordering::Relaxed);
@@ -111,6 +114,7 @@ impl Host {
         if !request.is_for_ledger() {
             self.add_session(shared, &agent, self.become_user(user), &mut request).await?;
         }
+        request.announces_change = request.is_live() && self.must_announce_change(shared, &agent);
         // These handlers become pending if the request changes something.
         shared.pending_handlers.record(&agent, &request.notified_handlers);
         if request.is_live()
@@ -145,21 +149,6 @@ impl Host {
             ));
         }
         pending
-    }
-
-    /// Stops a user's agents, because an account with running processes cannot be removed or get
-    /// another UID or home, and because a process keeps the groups that it started with.
-    async fn stop_agents_of_user(&self, name: &str) {
-        let is_this_user =
-            |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
-        let removed_agents: Vec<Arc<SharedOnce<Arc<Agent>>>> = {
-            let mut agents = self.agents();
-            let users: Vec<Option<Become>> =
-                agents.keys().filter(|user| is_this_user(user)).cloned().collect();
-            users.iter().filter_map(|user| agents.remove(user)).collect()
-        };
-        let agents: Vec<Arc<Agent>> = removed_agents.iter().filter_map(|slot| slot.get()).collect();
-        futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
     }
 
     /// Records the end of a run on all live agents; `succeeded` means that it succeeded on all
@@ -540,6 +529,7 @@ impl Host {
             }
             None => agent.pending_handlers.clone(),
         };
+        self.restore_state(&agent).await?;
         if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
             resumed.recheck_interrupted(&self.connection.host, &login).await?;
         }
@@ -560,18 +550,25 @@ impl Host {
 
     /// Starts an agent over this transport and waits for its handshake.
     async fn start_via(
-        &self,
+        self: &Arc<Self>,
         transport: &Transport,
-        shared: &Shared,
+        shared: &Arc<Shared>,
         user: Option<&Become>,
     ) -> Result<Agent, StartError> {
         let host = &self.connection.host;
         let start_agent = async {
             let locking_run = shared.locking_run();
             let claim = locking_run.as_deref().map(|locking_run| &locking_run.claim);
-            let started = bootstrap::start(&self.launcher(shared, transport), user, claim).await?;
+            let started =
+                self.start_process(&self.launcher(shared, transport), user, claim).await?;
+            let origin = AgentOrigin {
+                host: Arc::downgrade(self),
+                shared: Arc::downgrade(shared),
+                user: user.cloned(),
+            };
+            let callbacks = Callbacks { host: Some(Arc::new(origin)), ..shared.callbacks.clone() };
             tokio::select! {
-                greeted = Agent::wait_until_ready(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
+                greeted = Agent::wait_until_ready(host, started, shared.contents.clone(), shared.packages.clone(), callbacks) => Ok(greeted?),
                 () = transport.wait_until_unresponsive() => Err(StartError::Other(Box::new(connection_lost_error(host).note("the host stopped responding")))),
             }
         };
@@ -613,39 +610,6 @@ impl SentRequest {
     }
 }
 
-/// Returns true if a request removes a user account. That stops the user's agents, so it must not
-/// be sent before they are done.
-pub fn removes_user(request: &Request) -> bool {
-    removed_user(request).is_some()
-}
-
-/// Returns the name of the account that a request removes.
-fn removed_user(request: &Request) -> Option<String> {
-    if let Operation::QueryLedger(LedgerQuery { removed_user: Some(name), .. }) = &request.operation
-    {
-        return request.is_live().then(|| name.clone());
-    }
-    let is_removal =
-        request.args.get("state").is_some_and(|state| state.as_str() == Some("absent"));
-    managed_user(request).filter(|_| is_removal)
-}
-
-/// Returns the name of the account whose UID, groups or home a request may change. Excludes root,
-/// whose agent holds the host's lock and lockout guard.
-fn modified_user(request: &Request) -> Option<String> {
-    let sets_identity =
-        || ["uid", "group", "groups", "home"].iter().any(|name| request.args.get(*name).is_some());
-    managed_user(request).filter(|name| name != "root" && sets_identity())
-}
-
-/// Returns the name of the account that a live `user` request manages.
-fn managed_user(request: &Request) -> Option<String> {
-    if !request.is_live() || request.module != "user" {
-        return None;
-    }
-    request.args.get("name").or_else(|| request.args.get("user"))?.as_str().map(str::to_owned)
-}
-
 /// Returns the error for a closed semaphore of connections.
 fn semaphore_closed_error(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, "connections are closed"))
@@ -656,37 +620,4 @@ pub(crate) fn current_user_name() -> Option<String> {
     static NAME: OnceLock<Option<String>> = OnceLock::new();
     let find = || Some(name_service::user(Key::Id(rustix::process::geteuid().as_raw()))?.name);
     NAME.get_or_init(find).clone()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use protocol::value::{Map, Value};
-    use protocol::wire::{Encoded, Permission};
-
-    #[test]
-    fn agents_stop_before_their_account_is_removed() {
-        let request = |module: &str, live, args: &[(&str, &str)]| {
-            let args = args.iter().map(|(k, v)| (Value::str(k), Value::str(v))).collect::<Map>();
-            let mode = if live { Mode::Apply } else { Mode::PLAN };
-            Request::for_module(1, module, args, mode, Permission::Any)
-        };
-        let removal = [("name", "joe"), ("state", "absent")];
-        assert_eq!(removed_user(&request("user", true, &removal)).as_deref(), Some("joe"));
-        assert_eq!(removed_user(&request("user", false, &removal)), None, "a plan removes nobody");
-        assert_eq!(
-            removed_user(&request("user", true, &[("name", "joe"), ("state", "present")])),
-            None
-        );
-        assert_eq!(removed_user(&request("group", true, &removal)), None);
-        let query = LedgerQuery {
-            query: Encoded::default(),
-            needs_full_agent: true,
-            removed_user: Some("joe".into()),
-        };
-        let prune =
-            |mode| Request::new(1, Operation::QueryLedger(query.clone()), mode, Permission::Any);
-        assert_eq!(removed_user(&prune(Mode::Apply)).as_deref(), Some("joe"));
-        assert_eq!(removed_user(&prune(Mode::PLAN)), None);
-    }
 }

@@ -242,7 +242,9 @@ impl Remotes {
         user: Option<&Become>,
         command_line: &str,
     ) -> Result<::host::Output> {
-        self.host(connection).run_raw(&self.shared, user, command_line).await
+        let host = self.host(connection);
+        Box::pin(host.suspend_transient_agents(&self.shared)).await;
+        host.run_raw(&self.shared, user, command_line).await
     }
     /// Drops the agents of a host, for `meta: reset_connection` and after a reboot.
     pub async fn reset(&self, connection: &Connection) {

@@ -3,7 +3,7 @@
 use crate::Remotes;
 pub use crate::agent::output_receivers::OutputReceiver;
 pub use crate::agent::undeclared::TaskOwners;
-pub use crate::host::{SentRequest, removes_user};
+pub use crate::host::SentRequest;
 use language::diagnostic::Result;
 use protocol::wire::{Completion, Request, ToAgent};
 use transport::{Become, Connection};
@@ -36,7 +36,7 @@ pub async fn send_request(
     remotes.host(connection).send_request(&remotes.shared, user, request).await
 }
 
-/// Sends a request to every live agent of a host, and returns without waiting for the results.
+/// Sends a request to every live or suspended agent of a host, without waiting for the results.
 pub async fn send_to_running_agents(
     remotes: &Remotes,
     host: &str,
@@ -44,6 +44,7 @@ pub async fn send_to_running_agents(
 ) -> Vec<SentRequest> {
     let (hosts, mut sent) = (remotes.hosts().named(host).to_vec(), Vec::new());
     for host in hosts {
+        host.resume_agents(&remotes.shared).await;
         sent.extend(host.send_to_running_agents(request).await);
     }
     sent
@@ -67,6 +68,10 @@ pub async fn record_uncertain_task(
 
 /// Like [`Remotes::take_task_owners`], with their inventories.
 pub async fn take_task_owners(remotes: &Remotes, host: &str) -> Option<TaskOwners> {
+    let connections = remotes.hosts().named(host).to_vec();
+    for connection in connections {
+        connection.resume_agents(&remotes.shared).await;
+    }
     let mut all = TaskOwners::default();
     for agent in remotes.live_agents(host) {
         let owners = agent.take_task_owners().await?;

@@ -128,6 +128,10 @@ pub trait BlobSource: Send {
         Vec::new()
     }
 
+    /// Called before a change to the host, which waits until this returns.
+    #[doc(hidden)]
+    fn announce_change(&mut self) {}
+
     /// Asks the controller whether a request that is limited to a reviewed plan may make these
     /// changes, and waits for the answer.
     fn request_approval(&mut self, _request: u64, _changes: Vec<Change>) -> bool {

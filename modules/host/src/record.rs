@@ -257,7 +257,11 @@ impl Host {
 
     /// Writes the task's journal entry and pending handlers (`beginning` and `owes`) to disk before
     /// its first change, so that they survive an interrupted run. Writes nothing in a plan.
-    pub(crate) fn persist_before_first_change(&mut self) {
+    #[doc(hidden)]
+    pub fn persist_before_first_change(&mut self) {
+        if self.live {
+            self.blobs.announce_change();
+        }
         if self.live
             && let Some(journal_entry) = self.beginning.take()
         {

@@ -27,8 +27,10 @@ pub use crate::records::ledger::loop_item::LoopItem;
 pub use crate::records::ledger::model::CommitContent;
 pub use crate::records::ledger::model::RunOutcome;
 pub use crate::records::ledger::model::Verdict;
+pub use crate::records::ledger::precondition::Precondition;
 pub use crate::records::ledger::queries::ledger_query;
 pub use crate::records::ledger::report::covers_orphan;
+pub use crate::records::ledger::revoked::RevokedAccess;
 pub use crate::records::ledger::run_log::handle_ledger_request;
 pub use crate::records::ledger::run_numbers::{clock, number_from_time};
 pub use crate::records::ledger::scope::RunScope;
@@ -46,3 +48,8 @@ pub use crate::records::ledger::undo::rollout::{Rollout, ServiceHealth, ServiceI
 pub use crate::services::systemd::inputs::UnitInputs;
 pub use crate::state_files::failed_attempts::{Attempt, AttemptKey};
 pub use crate::system::mount_options::warn_about_undeclared_restrictions;
+
+/// Keeps this user's run lock held by the agent `pid` after this process has exited.
+pub fn lend_run_lock(pid: u32) {
+    crate::state_files::run_lock::lend_to(pid);
+}

@@ -75,6 +75,17 @@ pub enum ToAgent {
     NoFullAgent(String),
     /// The response to `NeedApproval`: true if the changes may be made.
     Approval(bool),
+    /// The response to `AboutToChange`.
+    Proceed,
+    /// The response to `NeedSession`; `None` if no new session could be opened.
+    Session(Option<Box<Session>>),
+    /// Return the state of the run for a later agent of this user, and exit.
+    Suspend {
+        /// The process that holds this user's lock until then.
+        lock_holder: Option<u32>,
+    },
+    /// Continue from the state of a suspended agent.
+    Resume(Encoded),
     /// The response to `NeedLaterPackages`.
     LaterPackages(Vec<String>),
     /// Return the file lists of these installed packages immediately. Only released controllers ask.
@@ -192,6 +203,18 @@ pub enum FromAgent {
     NeedSmallBlobs(Vec<String>),
     /// The core agent cannot handle the next request.
     NeedFullAgent,
+    /// A request with `announces_change` waits before its first change.
+    AboutToChange,
+    /// The host's session settings have changed since the agent started.
+    NeedSession,
+    /// The response to `Suspend`.
+    Suspended {
+        /// The argument for `Resume`.
+        state: Encoded,
+        /// As for `Overlay`.
+        #[serde(with = "bytes")]
+        overlay: Vec<u8>,
+    },
     /// The request is about to make changes that its [`Permission`] does not list.
     NeedApproval {
         /// The request ID.
@@ -275,6 +298,8 @@ pub struct Hello {
     pub version: String,
     /// False for an agent of a release that predates these messages.
     pub supports_wire: bool,
+    /// Its process ID.
+    pub pid: u32,
     /// The user that it runs as.
     pub user: String,
     /// Handlers that earlier runs notified as this user and that have not run.
@@ -294,7 +319,14 @@ impl Hello {
     /// Creates the handshake of an agent of this build that has nothing to report.
     pub fn new(user: String, file_system_id: String) -> Hello {
         let version = crate::messages::VERSION.to_owned();
-        Hello { version, supports_wire: true, user, file_system_id, ..Hello::default() }
+        Hello {
+            version,
+            supports_wire: true,
+            pid: std::process::id(),
+            user,
+            file_system_id,
+            ..Hello::default()
+        }
     }
 }
 

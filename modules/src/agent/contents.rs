@@ -37,6 +37,8 @@ pub(super) enum Delivery {
     LaterPackages(Vec<String>),
     /// True if the submitted changes may be made.
     Approval(bool),
+    /// The announced change may begin.
+    Proceed,
 }
 
 pub(super) enum ChunkData {
@@ -338,6 +340,15 @@ impl BlobSource for ContentFetcher {
             Delivery::Archive(contents) => Some(contents),
             _ => None,
         })?
+    }
+
+    fn announce_change(&mut self) {
+        if super::announcement::record_change() {
+            // Without an answer the connection has ended, and so have the other agents.
+            self.ask(FromAgent::AboutToChange, |delivery| {
+                matches!(delivery, Delivery::Proceed).then_some(())
+            });
+        }
     }
 
     fn request_approval(&mut self, request: u64, changes: Vec<Change>) -> bool {

@@ -1,8 +1,12 @@
 //! The agent's runner thread, which processes requests one at a time.
 
 use super::handover::{FullAgentFetcher, Handover};
+use super::session::RenewedSession;
 use super::work::{self, RunRecords, handle_request, plan_conditional_task};
-use super::{Event, ModuleLookup, RunningStep, core_modules, shutdown, try_lock_host};
+use super::{
+    Event, ModuleLookup, RunningStep, announcement, core_modules, shutdown, suspension,
+    try_lock_host,
+};
 use host::Host;
 use host::files::sync_directories;
 use host::ledger::ModuleRegistry;
@@ -27,6 +31,7 @@ pub(super) struct RunnerState {
     last_failed: Option<QueuePosition>,
     /// Messages that were received but not started. They may be inspected before their turn.
     waiting: VecDeque<ToAgent>,
+    renewed: RenewedSession,
 }
 
 /// Returns true if a request must not be started: the controller sent it before earlier steps had
@@ -62,7 +67,7 @@ pub(super) fn process_messages(
     events: &Sender<Event>,
     run_stopped: &AtomicBool,
 ) {
-    let RunnerState { mut records, mut last_failed, mut waiting } = state;
+    let RunnerState { mut records, mut last_failed, mut waiting, mut renewed } = state;
     let children = host.children();
     let event_sender = events.clone();
     host.on_streamed_changes(move |id, after, changes| {
@@ -79,6 +84,8 @@ pub(super) fn process_messages(
     let mut last_step = None;
     // After a signal the connection may stay open, so waiting for another job would never end.
     while !children.is_shutting_down() {
+        // While this agent is idle, another one or a `raw` task may change the host.
+        renewed.needs_check |= waiting.is_empty();
         waiting.extend(jobs.try_iter());
         let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
         let skips_wait = jobs_exempt_from_wait > 0;
@@ -101,9 +108,11 @@ pub(super) fn process_messages(
                 // will not find on stdin.
                 waiting.push_front(job);
                 waiting.extend(jobs.try_iter());
+                // The full agent cannot see whether the last request has changed anything.
+                renewed.needs_check = true;
                 let handover = Handover::new(
                     host,
-                    RunnerState { records, last_failed, waiting },
+                    RunnerState { records, last_failed, waiting, renewed },
                     run_stopped.load(Ordering::Relaxed),
                 );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
@@ -130,7 +139,16 @@ pub(super) fn process_messages(
                 ))
             }
             ToAgent::Run(request) => {
-                host::unstable::enter_session(request.session.as_deref());
+                if request.renews_session {
+                    renewed.renew(events, jobs, &mut waiting);
+                    if children.is_shutting_down() {
+                        return;
+                    }
+                }
+                host::unstable::enter_session(
+                    request.session.as_deref().or(renewed.session.as_deref()),
+                );
+                announcement::begin_request(request.announces_change);
                 let timeout = (request.timeout_seconds > 0)
                     .then(|| Duration::from_secs(request.timeout_seconds));
                 let _ = events.send(Event::Started(RunningStep {
@@ -302,6 +320,15 @@ pub(super) fn process_messages(
                 records.journal.delete_completed();
                 continue;
             }
+            ToAgent::Suspend { lock_holder } => {
+                let _ = events.send(Event::send(suspension::suspend(host, &records, lock_holder)));
+                let _ = events.send(Event::Stopped);
+                return;
+            }
+            ToAgent::Resume(state) => match suspension::resume(&state, &mut host, &mut records) {
+                Ok(()) => continue,
+                Err(error) => Event::ConnectionLost(error),
+            },
             ToAgent::Stop => {
                 // The process exits as soon as it gets this event, so remove the host's temporary
                 // directories first.
@@ -313,6 +340,8 @@ pub(super) fn process_messages(
             | ToAgent::FullAgent { .. }
             | ToAgent::NoFullAgent(_)
             | ToAgent::Approval(_)
+            | ToAgent::Proceed
+            | ToAgent::Session(_)
             | ToAgent::LaterPackages(_)
             | ToAgent::Blob { .. }
             | ToAgent::LargeBlob { .. }

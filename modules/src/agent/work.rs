@@ -14,7 +14,7 @@ use host::processes::background::Job;
 use host::state::journal::{JournalledResult, PendingJournalEntry, RunJournals, StepEffects};
 use host::state::{ledger_file, leftovers, store};
 use host::unstable::{
-    TextSource, begin_undo_recording, end_undo_recording, handle_ledger_request,
+    Precondition, TextSource, begin_undo_recording, end_undo_recording, handle_ledger_request,
     record_task_context, tracked_task,
 };
 use protocol::change::{Action, Change, ResourcePattern};
@@ -299,6 +299,16 @@ fn execute_with_rollback_timer(
     timeout: Option<Duration>,
     records: &mut RunRecords,
 ) -> (Response, StepEffects) {
+    let modules = ModuleRegistry {
+        run: &|host, name, args| run_module(find, host, name, args),
+        traits: registry::traits,
+    };
+    if let Some(status) = Precondition::check(host, modules, &request) {
+        return (
+            Response { id: request.id, status, ..Response::default() },
+            StepEffects::default(),
+        );
+    }
     let Some(guard) = request.rollback_timer.clone() else {
         return execute_request(find, host, request, timeout, records);
     };
@@ -618,7 +628,7 @@ fn start_async_job(find: ModuleLookup, host: &mut Host, mut request: Request) ->
             let (module, args) = (&job.request.module, &job.request.args);
             host.check_by_dry_run(module, |host| run_module(find, host, module, args))?;
         }
-        host.persist_pending_handlers();
+        host.persist_before_first_change();
         job.start_reviewed(host)
     });
     match started {

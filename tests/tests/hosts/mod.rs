@@ -3,6 +3,7 @@
 mod access;
 mod accounts;
 mod agent_delivery;
+mod agent_lifetime;
 mod bus;
 mod bus_logins;
 mod connections;
@@ -29,4 +30,5 @@ mod sessions;
 mod shared_records;
 mod systems;
 mod unreadable_ledgers;
+mod upgrade_test;
 mod verified_programs;

@@ -53,7 +53,7 @@ impl OverlayHolders {
         if let Some(previous) =
             holders.get(&agent.file_system_id).filter(|previous| !Arc::ptr_eq(previous, agent))
         {
-            match previous.is_alive() {
+            match previous.is_alive() || previous.final_overlay.get().is_some() {
                 true => agent.put_overlay(previous.take_overlay().await?).await?,
                 // The previous agent's overlay was lost when it exited, so `MarkUnknown` marks
                 // anything that is missing as unknown.

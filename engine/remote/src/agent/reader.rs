@@ -111,6 +111,7 @@ impl Reader {
             // Replies to queries, which arrive in the order in which they were sent.
             answer @ (FromAgent::Overlay(_)
             | FromAgent::Handlers(_)
+            | FromAgent::Suspended { .. }
             | FromAgent::RunEndRecorded(_)
             | FromAgent::InterruptedRuns(_)
             | FromAgent::RollbackTimerState(_)
@@ -147,6 +148,22 @@ impl Reader {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full_agent.clone()) {
                     tokio::spawn(async move { send_full_agent(&full, &frames).await });
                 }
+            }
+            FromAgent::AboutToChange => {
+                let host = self.callbacks.host.clone();
+                self.reply_with(async move {
+                    if let Some(host) = host {
+                        host.prepare_change().await;
+                    }
+                    ToAgent::Proceed
+                });
+            }
+            FromAgent::NeedSession => {
+                let host = self.callbacks.host.clone();
+                self.reply_with(async move {
+                    let Some(host) = host else { return ToAgent::Session(None) };
+                    ToAgent::Session(host.new_session().await.map(Box::new))
+                });
             }
             FromAgent::NeedLaterPackages => {
                 // An agent runs requests in order, so the oldest is the current request.

@@ -87,8 +87,12 @@ impl PendingResponse {
     }
 }
 
-/// Returns true if a request removes a user account. That stops the user's agents, so it must not
-/// be sent before they are done.
+/// Returns true if a request removes a user account.
 pub fn removes_user(request: &Request) -> bool {
-    unstable::removes_user(&request.clone().into())
+    let request = protocol::wire::Request::from(request.clone());
+    let argument = |name: &str| request.args.get(name).and_then(|value| value.as_str());
+    request.is_live()
+        && request.module == "user"
+        && argument("state") == Some("absent")
+        && argument("name").or(argument("user")).is_some()
 }

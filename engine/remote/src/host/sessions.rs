@@ -7,6 +7,7 @@
 use super::Host;
 use crate::Shared;
 use crate::agent::Agent;
+use crate::startup::bootstrap::SYSTEM_PATH;
 use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
@@ -15,8 +16,7 @@ use protocol::wire::{Mode, Request, Session};
 use std::sync::Arc;
 use transport::Become;
 
-const DESCRIBE_SESSION: &str =
-    r#"printf '%s\0' "$(id)" "$(umask)" "$(pwd)"; cat /proc/self/environ"#;
+const DESCRIBE_SESSION: &str = r#"printf '%s\0' "$(id)" "$(umask)" "$(pwd)" "$(cat /proc/self/limits)"; cat /proc/self/environ"#;
 
 /// Variables that hold the command which was started.
 const COMMAND_VARIABLES: [&str; 3] = ["SUDO_COMMAND", "_", "b"];
@@ -40,6 +40,7 @@ impl Host {
         let latest = lock(&self.latest_session).take();
         // The login user's agent runs a task only if there is nobody else to become.
         let Some((started_as, user)) = agent.started_as.as_ref().zip(user) else { return Ok(()) };
+        request.renews_session = agent.user == "root" && request.is_live();
         if is_same_way(started_as, user) && !starts_login_shell(user) {
             return Ok(());
         }
@@ -54,6 +55,30 @@ impl Host {
         *lock(&self.latest_session) =
             Some(LatestSession { user: user.clone(), is_for_apply, session });
         Ok(())
+    }
+
+    /// Returns the session that an agent would start with now. A task may have broken `become`, and
+    /// the running agent must then still be able to repair it.
+    pub(super) async fn renewed_session(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: &Become,
+    ) -> Option<Session> {
+        match self.describe_session(shared, user).await {
+            Ok((_, mut session)) => {
+                for (_, path) in session.variables.iter_mut().filter(|(name, _)| name == "PATH") {
+                    *path = format!("{path}:{SYSTEM_PATH}");
+                }
+                Some(session)
+            }
+            Err(error) => {
+                let (host, reason) = (self.name(), &error.summary);
+                shared.emit_warning(format!(
+                    "{host}: tasks keep root's earlier environment and limits: {reason}"
+                ));
+                None
+            }
+        }
     }
 
     /// Boxes `read_session`, so that it is compiled only in this crate.
@@ -114,11 +139,12 @@ fn parse(description: &str) -> Option<(String, Session)> {
     let credentials = fields.next()?.lines().last()?.to_owned();
     let umask = u32::from_str_radix(fields.next()?, 8).ok()?;
     let directory = fields.next()?.into();
+    let limits = fields.next()?.to_owned();
     let variables = fields
         .filter_map(|field| field.split_once('='))
         .filter(|(name, _)| !COMMAND_VARIABLES.contains(name))
         .map(|(name, value)| (name.to_owned(), value.to_owned()));
-    Some((credentials, Session { directory, umask, variables: variables.collect() }))
+    Some((credentials, Session { directory, umask, limits, variables: variables.collect() }))
 }
 
 fn is_same_way(a: &Become, b: &Become) -> bool {

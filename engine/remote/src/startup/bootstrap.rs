@@ -12,8 +12,8 @@ use crate::startup::executable::{Executable, UploadFormat};
 use formats::sealed_stream::{self, KeyPair};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::messages::RunIdentity;
-pub(crate) use script::SHARED_DIR;
-use script::{AgentLocation, arguments, script};
+pub(crate) use script::{AgentLocation, SHARED_DIR, SYSTEM_PATH};
+use script::{arguments, script};
 use std::path::Path;
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
@@ -38,6 +38,7 @@ pub(crate) struct AgentProcess {
 /// Starts the agent over a transport, as the login user or another. `claim` identifies the run for
 /// which the agent locks the host, if the run changes hosts.
 pub(crate) async fn start(
+    location: AgentLocation,
     launcher: &Launcher<'_>,
     user: Option<&Become>,
     claim: Option<&RunIdentity>,
@@ -62,7 +63,7 @@ pub(crate) async fn start(
     if let (Transport::Socket(path), None) = (transport, user) {
         return Ok(connect_to_socket(host, path).await?);
     }
-    start_from(AgentLocation::Home, launcher, user, claim).await
+    start_from(location, launcher, user, claim).await
 }
 
 /// Installs the agent where every user on the host can run it. `root` specifies how to become root,
@@ -130,6 +131,9 @@ async fn start_from(
             received => match received?.started_or_drop_compression(&mut formats) {
                 Ok(Some(started)) => return Ok(AgentProcess { offered_keys, ..started }),
                 Ok(None) => {}
+                Err(_) if location == AgentLocation::HomeLast => {
+                    (formats, location) = (all_formats.clone(), AgentLocation::Home)
+                }
                 // The user may have no room in the home directory, even if the disk has free space.
                 Err(_) if location == AgentLocation::Home => {
                     (formats, location) = (all_formats.clone(), AgentLocation::TempDir)

@@ -28,7 +28,7 @@ pub fn enter_session(session: Option<&Session>) {
         set_umask(own_umask);
         absent_variables::set(Vec::new());
     }
-    let Some(Session { directory, umask: session_umask, variables }) = session else { return };
+    let Some(Session { directory, umask: session_umask, variables, .. }) = session else { return };
     let own_names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     let is_added = |(name, value): &&(String, String)| std::env::var(name).as_ref() != Ok(value);
     *current = Some(OtherSession {

@@ -108,7 +108,7 @@ pub(crate) fn unique_temp_name() -> String {
 }
 
 /// Returns the possible parents of temporary directories: the system's, and this executable's own
-/// directory if it is private to this user.
+/// directory if it is private to this user, or else the state directory.
 pub(crate) fn temp_directories() -> Vec<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
     let is_private = |directory: &PathBuf| {
@@ -117,7 +117,8 @@ pub(crate) fn temp_directories() -> Vec<PathBuf> {
     let agent_directory = std::env::current_exe()
         .ok()
         .and_then(|program| program.parent().map(Path::to_path_buf))
-        .filter(is_private);
+        .filter(is_private)
+        .or_else(|| store::state_file_path("").filter(is_private));
     std::iter::once(std::env::temp_dir()).chain(agent_directory).collect()
 }
 

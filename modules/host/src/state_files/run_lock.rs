@@ -26,6 +26,9 @@ pub use crate::compat::state_files_run_lock::*;
 /// Seconds without a heartbeat after which a run is considered dead. It sends one every
 /// [`protocol::messages::LOCK_HEARTBEAT_INTERVAL`].
 const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
+/// Another user's process can neither record heartbeats in this user's file nor be killed by this
+/// user, so its hold must end by itself in case its connection has silently died.
+const MAX_LOAN_SECS: u64 = 600;
 
 /// A process that holds the lock. Holders are stored in `lock.json`, so the serialised keys cannot
 /// change.
@@ -56,6 +59,9 @@ struct LockHolder {
     /// The PID of the agent that started that program; 0 for agents themselves.
     #[serde(default)]
     agent: u32,
+    /// If the process holds the lock for a suspended agent: until when, in seconds since boot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    lent_until: Option<u64>,
 }
 
 /// A process's details from `/proc`.
@@ -123,6 +129,17 @@ pub fn release() {
             holders.retain(|holder| holder.pid != std::process::id())
         });
     }
+}
+
+/// Passes this process's hold to the agent `pid`, until the run starts this user's next agent.
+pub(crate) fn lend_to(pid: u32) {
+    update_if_exists(|holders| {
+        for holder in holders.iter_mut().filter(|holder| holder.pid == std::process::id()) {
+            // Without a start time, its socket is used. `/proc` may hide other users' processes.
+            (holder.pid, holder.start_ticks, holder.last_heartbeat) = (pid, 0, never_expires());
+            holder.lent_until = Some(monotonic_secs() + MAX_LOAN_SECS);
+        }
+    });
 }
 
 /// Edits the lock file's entries if it exists, ignoring errors.
@@ -223,6 +240,9 @@ fn acquire_in(
         holders.retain(|holder| {
             (holder.boot_id == boot_id || holder.boot_id.is_empty() || boot_id.is_empty())
                 && processes.is_alive(holder)
+                && holder
+                    .lent_until
+                    .is_none_or(|end| monotonic_secs() < end && holder.identity.run != identity.run)
         });
         // A task may apply playbooks itself. A nested run does not wait for the outer one.
         let ancestor_ids = processes.ancestors_of(own_pid);
@@ -242,6 +262,7 @@ fn acquire_in(
                 last_heartbeat: monotonic_secs(),
                 running_program: None,
                 agent: 0,
+                lent_until: None,
             });
         }
     })?;
@@ -369,6 +390,7 @@ mod tests {
             last_heartbeat: monotonic_secs(),
             running_program: None,
             agent: 0,
+            lent_until: None,
         }
     }
 

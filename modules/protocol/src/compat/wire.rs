@@ -142,11 +142,9 @@ fn take_operation(request: &mut messages::Request) -> Operation {
     match (request.undo.take(), query) {
         (Some(undo), _) if undo.disturbs => Operation::InjectDrift(Box::new(undo.task)),
         (Some(undo), _) => Operation::PruneTask(undo),
-        (None, Some(query)) => Operation::QueryLedger(LedgerQuery {
-            query: from_value(&query),
-            needs_full_agent,
-            removed_user: None,
-        }),
+        (None, Some(query)) => {
+            Operation::QueryLedger(LedgerQuery { query: from_value(&query), needs_full_agent })
+        }
         (None, None) => Operation::RunModule,
     }
 }
@@ -182,6 +180,8 @@ impl From<messages::Request> for Request {
             environment: request.environment,
             directory: request.folder,
             session: None,
+            renews_session: false,
+            announces_change: false,
             timeout_seconds: request.timeout,
             task_id: request.declarer,
             source: None,
@@ -202,6 +202,7 @@ impl From<messages::Request> for Request {
             conditional_task: None,
             is_only_checked: false,
             summarises_trees: false,
+            precondition: None,
             live_output: None,
             is_result_unused: request.unseen,
             queue_position: request.turn,
@@ -332,12 +333,16 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
         // No released message asks for this.
         FromAgent::Handlers(_)
         | FromAgent::Output(..)
+        | FromAgent::AboutToChange
+        | FromAgent::NeedSession
+        | FromAgent::Suspended { .. }
         | FromAgent::ClaimArchives(_)
         | FromAgent::ShareArchive(..)
         | FromAgent::NeedArchive(_) => return Vec::new(),
         FromAgent::Hello(Hello {
             version,
             supports_wire: _,
+            pid: _,
             user,
             pending_handlers: owed,
             file_system_id: tree,

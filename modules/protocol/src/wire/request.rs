@@ -24,6 +24,8 @@ pub struct Session {
     pub directory: PathBuf,
     /// The permission bits that new files lack.
     pub umask: u32,
+    /// The content of `/proc/self/limits`.
+    pub limits: String,
     /// All environment variables.
     pub variables: Vec<(String, String)>,
 }
@@ -62,6 +64,12 @@ pub struct Request {
     /// The session of the task's `become` settings, if it may differ from the agent's own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<Box<Session>>,
+    /// True if the agent asks for a new session once the host's session settings have changed.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub renews_session: bool,
+    /// True if other agents must end before the request changes anything.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub announces_change: bool,
     /// The module's timeout; 0 for no limit.
     pub timeout_seconds: u64,
     /// A stable ID that distinguishes the task from others that declare the same resources
@@ -120,6 +128,9 @@ pub struct Request {
     /// True if a plan lists each recursive change as one change.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub summarises_trees: bool,
+    /// A condition on the task's changes, which the host checks first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub precondition: Option<Encoded>,
     /// True if only the changes are used, not the return values, so expensive values may be
     /// omitted.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -175,8 +186,6 @@ pub struct LedgerQuery {
     pub query: Encoded,
     /// True if it may run modules that the core agent lacks.
     pub needs_full_agent: bool,
-    /// The account that it removes. That user's agents must be stopped first.
-    pub removed_user: Option<String>,
 }
 
 /// Whether a request changes the host, and otherwise how its changes are simulated.
@@ -286,6 +295,8 @@ impl Request {
             python_candidates: Vec::new(),
             directory: None,
             session: None,
+            renews_session: false,
+            announces_change: false,
             timeout_seconds: 0,
             task_id: String::new(),
             record: None,
@@ -304,6 +315,7 @@ impl Request {
             conditional_task: None,
             is_only_checked: false,
             summarises_trees: false,
+            precondition: None,
             is_result_unused: false,
             queue_position: None,
             access_backup_id: None,

@@ -7,17 +7,24 @@ use std::sync::Arc;
 
 /// Where to look for the agent first, and where to install it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AgentLocation {
+pub(crate) enum AgentLocation {
     /// The user's cache directory.
     Home,
     /// A temporary directory.
     TempDir,
+    /// A temporary directory, or the user's cache directory if no other allows programs.
+    HomeLast,
+    /// Like `HomeLast`, but a missing agent is not installed.
+    Existing,
     /// A root-owned directory from which all users can run the agent.
     Shared,
 }
 
 /// Only root can create this directory, and the system cache is rarely mounted `noexec`.
 pub(crate) const SHARED_DIR: &str = "/var/cache/engine";
+
+/// The directories that are appended to an agent's `PATH`.
+pub(crate) const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// Returns the bootstrap script for any POSIX shell. It is one line without single quotes,
 /// backslashes or exclamation marks, so that it also survives csh and fish. It only trusts
@@ -81,14 +88,23 @@ pub(super) fn script(
                 .join(" ")
         }
     };
+    let prefers_shared = matches!(location, AgentLocation::HomeLast | AgentLocation::Existing);
+    let home = "\"${c:+$c/engine}\"";
+    let (directories, usual_dir, is_in_usual_dir) = if prefers_shared {
+        (format!("{fallback_dirs} {home}"), SHARED_DIR, "shared")
+    } else {
+        (format!("{home} {fallback_dirs}"), "$c/engine", "[ -n \"$c\" ] && ready \"$c/engine\"")
+    };
+    let upload_dirs =
+        if location == AgentLocation::Existing { "\"\"" } else { directories.as_str() };
     let mode = if location == AgentLocation::Shared { 755 } else { 700 };
     // Keep the previous version's agents for controllers that still use them.
     let first_stale_line =
         if agents.iter().any(|(_, identity)| identity.core.is_some()) { 4 } else { 3 };
     let lines = [
-        "PATH=\"$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"; export PATH".to_owned(),
+        format!("PATH=\"$PATH:{SYSTEM_PATH}\"; export PATH"),
         format!("say() {{ echo; echo \"{MARK}$*\"; }}"),
-        format!("h={}", if location == AgentLocation::Home { "1" } else { "" }),
+        format!("h={}", if location == AgentLocation::Home || prefers_shared { "1" } else { "" }),
         "c=; if [ -z \"$h\" ]; then :; elif [ -n \"$XDG_CACHE_HOME\" ] && [ -O \"$XDG_CACHE_HOME\" ]; then c=\"$XDG_CACHE_HOME\"; \
          elif [ -n \"$HOME\" ] && [ -O \"$HOME\" ]; then c=\"$HOME/.cache\"; fi"
             .to_owned(),
@@ -107,11 +123,17 @@ pub(super) fn script(
         // needs verifying.
         "ready() { same \"$1\" \"$H\" || { [ -n \"$C\" ] && if [ -e \"$1/agent-$H\" ]; then false; fi && same \"$1\" \"$C\" && H=$C; }; }"
             .to_owned(),
+        // Only root can modify the shared agent, and it was verified on upload.
+        format!(
+            "shared() {{ [ -x \"{SHARED_DIR}/agent-$H\" ] && set -- $(stat -c \"%u:%a %s\" {SHARED_DIR} \"{SHARED_DIR}/agent-$H\" 2>/dev/null) && \
+             [ \"$1 $3 $4\" = \"0:755 0:755 $S\" ]; }}"
+        ),
         // The fast path, which starts only one program. Check the architecture, since a home
         // directory may be shared between machines.
-        "if [ -n \"$c\" ] && { read -r m < /proc/sys/kernel/arch; } 2>/dev/null && fits \"Linux $m\" && ready \"$c/engine\"; \
-         then d=\"$c/engine\"; else u=$(umask); umask 077"
-            .to_owned(),
+        format!(
+            "if {{ read -r m < /proc/sys/kernel/arch; }} 2>/dev/null && fits \"Linux $m\" && {is_in_usual_dir}; \
+             then d=\"{usual_dir}\"; else u=$(umask); umask 077"
+        ),
         "m=$(uname -sm); if fits \"$m\"; then :; else say machine \"$m\"; exit 0; fi".to_owned(),
         format!("own() {{ [ -d \"$1\" ] && [ -O \"$1\" ] && {} && chmod {mode} \"$1\" 2>/dev/null; }}", not_symlink_test("$1")),
         "keep() { stat -c \"%i %s %z\" \"$1/agent-$2\" > \"$1/seen-$2\"; } 2>/dev/null".to_owned(),
@@ -128,18 +150,14 @@ pub(super) fn script(
          if [ \"$r\" -lt \"$((R * 3 / 2048 + 64))\" ] 2>/dev/null; then false; fi; }"
             .to_owned(),
         format!(
-            "seek() {{ for p in \"${{c:+$c/engine}}\" {fallback_dirs}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done; }}"
+            "seek() {{ for p in {directories}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done; }}"
         ),
         "d=; i=$(id -u); R=$((S + T)); w=full; seek".to_owned(),
-        // Only root can modify the shared agent, and it was verified on upload.
-        format!(
-            "if [ -z \"$d\" ] && [ -x \"{SHARED_DIR}/agent-$H\" ] && [ \"$(stat -c \"%u %a\" {SHARED_DIR} 2>/dev/null)\" = \"0 755\" ] && \
-             [ \"$(stat -c \"%u %a %s\" \"{SHARED_DIR}/agent-$H\" 2>/dev/null)\" = \"0 755 $S\" ]; then d={SHARED_DIR}; fi"
-        ),
+        format!("if [ -z \"$d\" ] && shared; then d={SHARED_DIR}; fi"),
         "if [ -z \"$d\" ] && [ -n \"$C\" ]; then H=$C; S=$T; w=core; seek; fi".to_owned(),
         format!(
             "if [ -z \"$d\" ]; then \
-             for p in \"${{c:+$c/engine}}\" {fallback_dirs}; do if [ -n \"$p\" ] && mkdir -p \"$p\" 2>/dev/null && own \"$p\" && room \"$p\"; then t=\"$p/.new-$$\"; rm -f \"$t\"; \
+             for p in {upload_dirs}; do if [ -n \"$p\" ] && mkdir -p \"$p\" 2>/dev/null && own \"$p\" && room \"$p\"; then t=\"$p/.new-$$\"; rm -f \"$t\"; \
              if ( : > \"$t\" ) 2>/dev/null && chmod {mode} \"$t\" && [ -x \"$t\" ]; then d=\"$p\"; break; fi; rm -f \"$t\"; fi; done; \
              if [ -z \"$d\" ]; then say nowhere; exit 0; fi; \
              find \"$d\" -name \".new-*\" -mmin +60 -exec rm -f {{}} + 2>/dev/null; \

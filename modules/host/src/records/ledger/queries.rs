@@ -5,8 +5,9 @@ use super::drift::DriftScope;
 use super::model::Commit;
 use super::orphan::Orphan;
 use super::report::RunReport;
+use super::revoked::RevokedAccess;
 use super::source::InventoryId;
-use super::undo::{StepRequest, UndoStep};
+use super::undo::StepRequest;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
 use protocol::wire::{Encoded, LedgerQuery};
 use serde::{Deserialize, Serialize};
@@ -49,6 +50,9 @@ pub enum Query {
     /// Lists or adopts existing resources.
     #[doc(hidden)]
     Adopt(Box<Adoption>),
+    /// Returns the access that the project has revoked.
+    #[doc(hidden)]
+    Revoked(RunReport),
 }
 
 /// A ledger's view of the current run.
@@ -92,6 +96,10 @@ pub struct Inspection {
     #[doc(hidden)]
     #[serde(default)]
     pub declares_access: bool,
+    /// The revoked access that the run grants again.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub granted_again: Vec<RevokedAccess>,
 }
 
 /// An orphan that was not removed.
@@ -119,24 +127,9 @@ impl Query {
     pub(crate) fn may_run_modules(&self) -> bool {
         matches!(self, Query::Drift(..) | Query::DriftIn(_) | Query::Remove { .. } | Query::Undo(_))
     }
-
-    /// Returns the account that the query removes.
-    fn removed_user(&self) -> Option<&str> {
-        match self {
-            Query::Remove { orphans, .. } => orphans
-                .iter()
-                .find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none())),
-            Query::Undo(StepRequest { step: UndoStep::RemoveUser(name), .. }) => Some(name),
-            _ => None,
-        }
-    }
 }
 
 /// Returns the message that carries a query.
 pub fn ledger_query(query: &Query) -> LedgerQuery {
-    LedgerQuery {
-        query: Encoded::new(query),
-        needs_full_agent: query.may_run_modules(),
-        removed_user: query.removed_user().map(str::to_owned),
-    }
+    LedgerQuery { query: Encoded::new(query), needs_full_agent: query.may_run_modules() }
 }
