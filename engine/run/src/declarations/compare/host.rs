@@ -229,8 +229,11 @@ fn pair_known_and_unknown_names(
                 && (old.resource.kind_name(), old.action) == (new.resource.kind_name(), new.action)
                 && is_same_task(old, new)
         };
-        let names: Vec<String> =
-            removed.extract_if(.., may_remain).map(|old| old.resource.to_string()).collect();
+        let names: Vec<String> = removed
+            .extract_if(.., may_remain)
+            .filter(|old| !old.has_unknown_name)
+            .map(|old| old.resource.to_string())
+            .collect();
         if !names.is_empty() {
             let field = resource::planned_field("previously", Value::Null, names.join(", ").into());
             difference.change.fields.push(field);
