@@ -25,17 +25,9 @@ const SELF_UPDATING_PATHS: [&str; 6] = [
 /// The files with which the harness connects an outbound-only host to the bus. They differ by host.
 const BUS_AGENT_PATHS: [&str; 2] = ["opt/engine-bus", "etc/systemd/system/engine-agent.service"];
 
-/// Prefixes of transient units that are created for each login or container, or by `systemd-run`. After
-/// a lost session, the job that deletes its backups waits for two minutes in such a unit.
-const TRANSIENT_UNITS: [&str; 7] = [
-    "session-",
-    "user@",
-    "user-runtime-dir@",
-    "run-r",
-    "run-user-",
-    "run-docker",
-    "var-lib-docker",
-];
+/// Prefixes of transient units that are created for each login or container.
+const TRANSIENT_UNITS: [&str; 6] =
+    ["session-", "user@", "user-runtime-dir@", "run-user-", "run-docker", "var-lib-docker"];
 
 /// A snapshot of a host's files and units. Two snapshots are equal if nothing changed.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -141,3 +141,32 @@ fn a_prune_that_keeps_an_edited_key_is_incomplete() {
     team.run(0, PRUNE);
     team.run(0, "drift");
 }
+
+#[test]
+fn a_host_that_leaves_a_group_runs_the_handlers_of_its_removals() {
+    let inventory = |web: &str| {
+        format!("a\nb\n[web]\n{web}\n[web:vars]\nport=80\n[all:vars]\nansible_connection=local\n")
+    };
+    // The second check needs a variable of the group.
+    for (check, code, reloads) in [("ok", 0, 2), ("{{ port }}", 2, 1)] {
+        let site = "
+- {hosts: all, gather_facts: false, tasks: [ping: ]}
+- hosts: web
+  gather_facts: false
+  tasks:
+    - {copy: {dest: '{{ inventory_hostname }}.conf', content: x}, notify: [check, reload]}
+  handlers:
+    - {name: check, command: 'echo CHECK'}
+    - {name: reload, shell: 'echo reloaded >>{{ inventory_hostname }}.log'}"
+            .replace("CHECK", check);
+        let project = Project::new(&[("site.yaml", &site), ("hosts", &inventory("a\nb"))]);
+        project.run(0, "apply --yes -i hosts site.yaml");
+        project.write("hosts", inventory("a"));
+        project.run(0, "plan --prune -i hosts site.yaml --out plan.json");
+        project.run(code, "apply --yes plan.json");
+        assert!(!project.path("b.conf").exists());
+        assert_eq!((project.lines("a.log").len(), project.lines("b.log").len()), (1, reloads));
+        project.run(0, "apply --yes --prune -i hosts site.yaml");
+        project.run(0, "drift -i hosts");
+    }
+}

@@ -112,3 +112,58 @@ fn undo_skips_runs_that_only_repeat_commands() {
     project.run(2, "undo --yes site.yaml");
     assert_eq!(project.lines("setting"), ["new"]);
 }
+
+#[test]
+fn a_saved_plan_that_keeps_an_edited_key_is_incomplete() {
+    let team = team_of(&["ann", "bob"]);
+    let keys = team.lines("hosts/db/keys").join("\n").replace("bob@example.org", "laptop");
+    team.write("hosts/db/keys", keys + "\n");
+    team.commit("1", &["ann"]);
+    team.run(0, "plan --prune --out .state/plan.json");
+    assert!(team.run(2, "apply --yes .state/plan.json").contains("db: access is not revoked"));
+}
+
+#[test]
+fn an_outdated_checkout_grants_it_again_only_after_a_review() {
+    for revocation in [PRUNE, r#"apply --yes -e {"former":["bob"]}"#] {
+        let team = team_of(&["ann", "bob"]);
+        team.commit("1", &["ann"]);
+        team.run(0, revocation);
+        team.git("checkout -q HEAD~1");
+        team.run(0, r#"apply --yes -e {"team":["ann"]}"#);
+        for command in [PRUNE, "apply --yes"] {
+            assert!(team.run(3, command).contains("refused to grant access"));
+            assert_eq!(HOSTS.map(|host| team.people_on(host)), [["ann"]; 3]);
+        }
+        assert!(team.run(0, "plan --out .state/plan.json").contains("access is granted again"));
+        team.run(0, "apply --yes .state/plan.json");
+        assert_eq!(team.people_on("db"), ["ann", "bob"]);
+    }
+}
+
+#[test]
+fn a_later_commit_may_grant_it_again() {
+    let team = team_of(&["ann", "bob"]);
+    for people in [&["ann"][..], &["ann", "bob"], &["ann"]] {
+        team.commit("1", people);
+        team.run(0, PRUNE);
+        assert_eq!(team.people_on("db"), people);
+    }
+}
+
+#[test]
+fn a_revoked_key_that_returns_waits_for_a_decision() {
+    let team = team_of(&["ann", "bob"]);
+    team.commit("1", &["ann"]);
+    team.run(0, PRUNE);
+    for (verdict, remaining) in [("--drop", &["ann"][..]), ("--keep", &["ann", "bob"])] {
+        team.add_key_by_hand("bob");
+        for command in ["drift", PRUNE, "drift"] {
+            assert!(team.run(2, command).contains("bob@example.org"));
+        }
+        team.run(0, &format!("{SETTLE} {verdict}"));
+        team.run(0, PRUNE);
+        team.run(0, "drift");
+        assert_eq!(team.people_on("db"), remaining);
+    }
+}

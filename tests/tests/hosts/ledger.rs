@@ -59,7 +59,7 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
         site.directory.path(),
     )
     .run()
-    .expect_exit(0);
+    .expect_exit(2);
     let left = site.sh("grep -oE '^(ann|bob|dora)' /etc/passwd; ls -A /home/bob /var/spool/cron/crontabs; ls /home | grep -x ann; true");
     assert_eq!(left, "dora\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
     let output = site.engine(2, PRUNE, " []");

@@ -18,6 +18,7 @@ mod hardened;
 mod harness;
 mod init_scripts;
 mod installation;
+mod leavers;
 mod ledger;
 mod mounts;
 mod private_certificates;

@@ -19,6 +19,7 @@ use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instantiate_play;
 use crate::apply::run::notifiers::{PlayOutline, UpcomingPlay};
 use crate::apply::run::progress::HostExit;
+use crate::apply::run::pruning::StartedPlay;
 use crate::apply::run::{PlayListing, PlayOccurrence, Run, play_variables};
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
@@ -163,6 +164,22 @@ pub(crate) fn prepare_without_running(
     Ok((instance, steps))
 }
 
+/// Prepares a play for a host that it no longer selects, so that `run_handlers` can use it.
+pub(crate) fn prepare_for_former_host(
+    run: &Arc<Run>,
+    StartedPlay { occurrence, dir, .. }: &StartedPlay,
+    host: &str,
+) -> Result<(), Vec<Diagnostic>> {
+    let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
+    let instance =
+        instantiate_play(run, occurrence, dir, name, vars, hosts, vec![host.to_owned()])?;
+    let (batch, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
+    batch.has_former_host.store(true, Ordering::Relaxed);
+    let flush = steps.into_iter().rfind(|step| matches!(step.kind, StepKind::Flush(None)));
+    lock(&run.pruning.finished_batches).extend(flush.map(|flush| (batch, flush)));
+    Ok(())
+}
+
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
 pub(crate) async fn run(
     run: &Arc<Run>,
@@ -219,6 +236,15 @@ async fn run_selected(
         run.observer.prepare_play(&|| description::describe(run, &*scope));
         run.observer.observe(&Event::PlayEmpty { play: name, pattern });
         return Ok(());
+    }
+    if let Some(stage) = run.records.source.stage(&hosts[0]).filter(|_| run.options.prune.is_some())
+    {
+        let play = StartedPlay {
+            occurrence: occurrence.clone(),
+            dir: dir.to_owned(),
+            hosts: hosts.iter().cloned().collect(),
+        };
+        lock(&run.pruning.started_plays).insert(stage.play, play);
     }
     hosts.iter().for_each(|h| run.progress.enter_play(h));
     hosts
@@ -477,6 +503,7 @@ fn compile(
         started: run.records.started.microseconds()
             + run.records.started.elapsed().as_micros() as u64,
         is_throttled: AtomicBool::new(false),
+        has_former_host: AtomicBool::new(false),
         failed_earlier,
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),

@@ -251,6 +251,14 @@ fn apply_outcome(
             Ok(ignored) => outcome.ignored |= ignored,
             Err(error) => outcome = TaskOutcome::task_error(&error),
         }
+        if ctx.batch.is_for_former_host()
+            && outcome.status == Status::Failed
+            && !outcome.ignored
+            && !ctx.run.has_deviated(ctx.host)
+        {
+            outcome.ignored = true;
+            ctx.batch.abandon_handlers(ctx.run, ctx.host, &ctx.task_info.name);
+        }
     }
     outcome.ignored &= !run.has_deviated(ctx.host);
     // All hosts get the result of a `run_once` task, including those that left the play and may be

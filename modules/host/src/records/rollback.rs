@@ -161,7 +161,7 @@ fn armed_tokens(directory: &Path) -> Vec<PathBuf> {
 /// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been
 /// removed by then.
 fn start_countdown(directory: &Path, token: &Path, seconds: u64) -> io::Result<()> {
-    run_detached(&countdown_script(directory, token, seconds))
+    run_detached(None, &countdown_script(directory, token, seconds))
 }
 
 /// Returns shell commands that sleep for `seconds` and then run the rollback script `put-back`,
@@ -177,17 +177,24 @@ fn countdown_script(directory: &Path, token: &Path, seconds: u64) -> String {
     )
 }
 
-/// Runs shell commands in a process that outlives the agent and its session.
-fn run_detached(line: &str) -> io::Result<()> {
+fn quiet(program: &str) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+}
+
+fn can_start_units() -> bool {
+    rustix::process::geteuid().is_root() && Path::new("/run/systemd/system").is_dir()
+}
+
+/// Runs shell commands in a process that outlives the agent and its session. `unit` names its systemd
+/// unit, if it gets one.
+fn run_detached(unit: Option<&str>, line: &str) -> io::Result<()> {
     // If the host kills all of a session's processes at logout, only a separate unit survives.
-    let unit = ["systemd-run", "--quiet", "--collect", "--", "/bin/sh", "-c", line];
-    let quiet = |program: &str| {
-        let mut command = Command::new(program);
-        command.current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        command
-    };
-    let systemd = rustix::process::geteuid().is_root() && Path::new("/run/systemd/system").is_dir();
-    if systemd && quiet(unit[0]).args(&unit[1..]).status().is_ok_and(|status| status.success()) {
+    let mut in_unit = quiet("systemd-run");
+    in_unit.args(unit.map(|name| format!("--unit={name}")));
+    in_unit.args(["--quiet", "--collect", "--", "/bin/sh", "-c", line]);
+    if can_start_units() && in_unit.status().is_ok_and(|status| status.success()) {
         return Ok(());
     }
     let mut command = quiet("/bin/sh");

@@ -95,6 +95,11 @@ impl Run {
                 hosts.iter().map(|host| self.find_orphans(host, &warnings)),
             )
             .await;
+            for (host, ledgers) in hosts.iter().zip(&orphans_by_host) {
+                let removed = self.pruning.with_host(host, |state| state.unnotified.clone());
+                let remaining = ledgers.iter().flat_map(|ledger| &ledger.orphans);
+                handlers::prepare_former_plays(self, host, remaining.chain(&removed));
+            }
             let orphans_by_host = hosts.iter().zip(orphans_by_host).filter(|(host, ledgers)| {
                 ledgers.iter().any(|ledger| !ledger.orphans.is_empty())
                     || self.pruning.with_host(host, |state| !state.planned.is_empty())
@@ -253,7 +258,16 @@ impl<'a> HostPruner<'a> {
                 }
                 None if reviewed.as_ref().is_some_and(|names| {
                     !names.contains(&ledger.redactor.redact_text(&orphan.change_name))
-                }) => {}
+                }) =>
+                {
+                    if !orphan.is_companion && self.may_remove(orphan, protection) {
+                        self.record_leftover(
+                            &ledger.redactor,
+                            orphan,
+                            "the saved plan does not remove it",
+                        );
+                    }
+                }
                 _ if self.run.is_approved(self.host, orphan)
                     || self.verdict.as_ref().is_some_and(|verdict| verdict.allows(orphan)) =>
                 {

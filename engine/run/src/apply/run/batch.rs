@@ -34,6 +34,8 @@ pub(crate) struct Batch {
     pub(crate) started: u64,
     /// True once a task with `throttle` has been sent.
     pub(crate) is_throttled: AtomicBool,
+    /// Set if the batch only runs handlers, for the removals on a host that has left the play.
+    pub(crate) has_former_host: AtomicBool,
     /// Hosts that `serial` assigned to this batch but that are excluded because they failed in an
     /// earlier play.
     pub(crate) failed_earlier: Vec<String>,

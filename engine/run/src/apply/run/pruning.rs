@@ -1,7 +1,7 @@
 //! The state of `--prune` that outlives a play.
 
-use super::Run;
 use super::batch::Batch;
+use super::{PlayOccurrence, Run};
 use crate::graph::Step;
 use futures::future::BoxFuture;
 use host::ledger::Orphan;
@@ -14,6 +14,7 @@ use protocol::change::ResourcePattern;
 use protocol::hash_map::HashMap;
 use protocol::model::resource::ResourceId;
 use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -57,8 +58,17 @@ impl PruneSelection {
     }
 }
 
+/// A play of this run, with the hosts that it has selected.
+pub(crate) struct StartedPlay {
+    pub(crate) occurrence: PlayOccurrence,
+    pub(crate) dir: PathBuf,
+    pub(crate) hosts: HashSet<String>,
+}
+
 #[derive(Default)]
 pub(crate) struct Pruning {
+    /// By the digest in `Stage::play`.
+    pub(crate) started_plays: Mutex<IndexMap<String, StartedPlay>>,
     /// Set if the run prunes. Pruning runs handlers, so the play loop cannot depend on it directly.
     pub(crate) in_play: OnceLock<PruneInPlay>,
     /// The batches that have run, each with the step that flushes its handlers.

@@ -10,6 +10,7 @@ pub(crate) mod ledger;
 mod partial_plays;
 pub(crate) mod queries;
 mod renames;
+mod revocations;
 pub(crate) mod skipped;
 pub(crate) mod source;
 pub(crate) mod takeover;
@@ -47,6 +48,7 @@ pub(crate) struct RunRecords {
     pub(crate) former_names: FormerNames,
     /// Root's part of the record of each host that another may have been cloned from.
     pub(crate) originals: Mutex<HashMap<String, Arc<OnceCell<Option<PartSummary>>>>>,
+    pub(crate) lacked_revocations: revocations::LackedRevocations,
     /// Where tasks have declared resources.
     pub(crate) ledger_usage: LedgerUsage,
     /// The plays that may be meant for more hosts than they have selected.
@@ -68,6 +70,7 @@ impl RunRecords {
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
             originals: Mutex::default(),
+            lacked_revocations: Default::default(),
             ledger_usage: LedgerUsage::default(),
             partial_plays: PartialPlays::default(),
             source: RunSource::default(),

@@ -6,6 +6,7 @@ use super::model::Verdict;
 use super::model::{Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus};
 use super::scope::RunScope;
 use super::{gaps, storage};
+use crate::Host;
 use protocol::change::ResourcePattern;
 use protocol::ledger::TaskOwner;
 use protocol::model::resource::ResourceId;
@@ -46,12 +47,12 @@ fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
 
 impl Adoption {
     /// Returns the kind and name of each resource that is or would be adopted, by an opaque key.
-    pub(super) fn run(&self) -> Result<BTreeMap<String, String>, String> {
+    pub(super) fn run(&self, host: &mut Host) -> Result<BTreeMap<String, String>, String> {
         let mut selected = if self.reviewed.is_none() {
-            self.adopt(&mut storage::read()?)
+            self.adopt(host, &mut storage::read()?)
         } else {
             // A user without a ledger has nothing to adopt.
-            storage::update(|ledger| self.adopt(ledger))?.unwrap_or_default()
+            storage::update(|ledger| self.adopt(host, ledger))?.unwrap_or_default()
         };
         for gap in gaps::find().iter().filter(|_| self.settlement == Some(Verdict::Skipped)) {
             let (key, label) = (digest(&gap.path), gap.label());
@@ -68,7 +69,8 @@ impl Adoption {
             && self.reviewed.as_ref().is_none_or(|keys| keys.contains(key))
     }
 
-    fn adopt(&self, ledger: &mut Ledger) -> BTreeMap<String, String> {
+    fn adopt(&self, host: &mut Host, ledger: &mut Ledger) -> BTreeMap<String, String> {
+        ledger.track_returned_access(host);
         let mut adopted = BTreeMap::new();
         for deployment in
             ledger.deployments.iter_mut().filter(|other| other.host == self.owner.host)

@@ -163,6 +163,9 @@ impl Ledger {
         let before = own
             .zip(undo_directory)
             .map(|(index, directory)| (directory, self.deployments[index].clone()));
+        let revocable = own
+            .filter(|_| !report.scope.is_destroy && !is_undo(report))
+            .map_or_else(Vec::new, |index| self.deployments[index].possible_revocations(report));
         self.record_tasks(host, ended);
         if let Some(deployment) = own.map(|index| &mut self.deployments[index]) {
             if !ended.reverted.is_empty()
@@ -176,7 +179,9 @@ impl Ledger {
             {
                 store::queue_notice(format!("the undo data of this run is incomplete: {why}"));
             }
+            deployment.record_revocations(host, revocable);
             if is_destroyed(deployment, ended) {
+                deployment.revoked.clear();
                 deployment.playbooks.clear();
                 self.moved_owners.push((deployment.owner(), None));
             }
@@ -237,6 +242,7 @@ impl Ledger {
         self.deployments.retain(|deployment| {
             let Deployment { users, former_users, logins, delegated_tasks, .. } = deployment;
             !deployment.tasks.is_empty()
+                || !deployment.revoked.is_empty()
                 || [users, former_users, logins, delegated_tasks].iter().any(|set| !set.is_empty())
                 || !deployment.playbooks.is_disjoint(&playbooks)
         });

@@ -135,6 +135,25 @@ pub(super) struct Deployment {
     pub(super) tasks: Vec<TaskRecord>,
     #[serde(with = "super::ids")]
     pub(super) resources: IndexMap<ResourceId, ResourceRecord>,
+    /// The access that the project has revoked, oldest first.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) revoked: Vec<Revocation>,
+}
+
+/// The last record of access that is gone, kept to recognise it if it returns.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Revocation {
+    #[serde(with = "super::ids")]
+    pub(super) id: ResourceId,
+    pub(super) entry: ResourceRecord,
+    /// The recorded name of the file, for a key or a line.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) container_name: Option<String>,
+    /// The task that granted it, without its arguments and other claims.
+    pub(super) task: TaskRecord,
+    /// The commit of the run that revoked it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) commit: Option<Commit>,
 }
 
 /// The record of one resource.

@@ -23,6 +23,7 @@ impl ResourceRecord {
 impl Deployment {
     /// Reduces the deployment to the claims on these resources.
     fn restrict_to(&mut self, ids: &HashSet<ResourceId>) {
+        self.revoked.clear();
         self.tasks.retain_mut(|task| {
             task.claims.retain(|claim| ids.contains(&claim.id));
             !task.claims.is_empty()

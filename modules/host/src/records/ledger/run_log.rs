@@ -2,7 +2,7 @@
 //! and writes the run into the ledger when it ends.
 
 use super::compare::PartIndexCache;
-use super::drift::DriftScope;
+use super::drift::{DriftReport, DriftScope};
 use super::encoding::digest;
 use super::generations::EndedRun;
 use super::journal::RunJournals;
@@ -120,12 +120,15 @@ impl RunLog {
             }
             Query::Drift(name, project) => {
                 let scope = DriftScope { host: name, project, ..DriftScope::default() };
-                Ok(with_answer(response, &storage::read()?.drift(host, modules, &scope)))
+                Ok(with_answer(response, &check_drift(host, modules, &scope)?))
             }
             Query::DriftIn(scope) => {
-                Ok(with_answer(response, &storage::read()?.drift(host, modules, &scope)))
+                Ok(with_answer(response, &check_drift(host, modules, &scope)?))
             }
-            Query::Adopt(adoption) => Ok(with_answer(response, &adoption.run()?)),
+            Query::Adopt(adoption) => Ok(with_answer(response, &adoption.run(host)?)),
+            Query::Revoked(report) => {
+                Ok(with_answer(response, &storage::read()?.revoked_access(&report)))
+            }
             Query::Inspect(report) => {
                 Ok(with_answer(response, &self.inspect(host, modules, journals, &report)?))
             }
@@ -207,7 +210,12 @@ impl RunLog {
             }
         }
         inspection.last_commit = ledger.last_commit(&owner, &report.scope).cloned();
+        inspection.granted_again = ledger.revoked_access(report);
+        inspection
+            .granted_again
+            .retain(|access| self.declarations.iter().any(|task| access.is_granted_by(task)));
         ledger.merge(report, &self.declarations);
+        ledger.track_returned_access(host);
         let index = ledger.find_or_add_deployment(&owner.project, &owner.host);
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
@@ -451,6 +459,16 @@ fn leave_handlers_pending(report: &RunReport) -> Result<(), String> {
         inventory: report.scope.inventory.clone(),
     };
     pending_handlers::add(&file, handlers, Some(&notifier), Some(&owner))
+}
+
+fn check_drift(
+    host: &mut Host,
+    modules: ModuleRegistry<'_>,
+    scope: &DriftScope,
+) -> Result<DriftReport, String> {
+    let mut ledger = storage::read()?;
+    ledger.track_returned_access(host);
+    Ok(ledger.drift(host, modules, scope))
 }
 
 fn with_answer(response: Response, answer: &impl Serialize) -> Completion {

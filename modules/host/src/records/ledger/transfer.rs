@@ -34,7 +34,7 @@ impl Ledger {
                 handed_over.extend(self.hand_over_shared_tasks(index, report));
             }
             let tasks =
-                self.deployments[index].tasks.iter_mut().map(|task| &mut task.source.inventory);
+                self.deployments[index].all_tasks_mut().map(|task| &mut task.source.inventory);
             let runs = self.runs.iter_mut().filter(|past| past.belongs_to(&owner));
             tasks
                 .chain(runs.map(|past| &mut past.inventory))
@@ -147,7 +147,7 @@ impl Ledger {
             Some(other_inventories) => self.deployments.push(other_inventories),
             None => self.moved_owners.push((from.clone(), Some(to.clone()))),
         }
-        moved.tasks.iter_mut().for_each(|task| task.clone_id.clone_from(&clone_id));
+        moved.all_tasks_mut().for_each(|task| task.clone_id.clone_from(&clone_id));
         let target = self.find_or_add_deployment(&to.project, &to.host);
         self.deployments[target].absorb(moved);
         for past in &mut self.runs {
@@ -162,6 +162,11 @@ impl Ledger {
 }
 
 impl Deployment {
+    /// Returns the tasks, including those of revoked access.
+    fn all_tasks_mut(&mut self) -> impl Iterator<Item = &mut TaskRecord> {
+        self.tasks.iter_mut().chain(self.revoked.iter_mut().map(|old| &mut old.task))
+    }
+
     /// Removes some tasks and returns them with their resources, or `None` if there are none.
     pub(super) fn split_off(
         &mut self,
@@ -171,7 +176,8 @@ impl Deployment {
         if tasks.is_empty() {
             return None;
         }
-        let mut selected = Deployment { tasks, ..self.clone() };
+        let revoked = self.revoked.extract_if(.., |old| selects(&old.task)).collect();
+        let mut selected = Deployment { tasks, revoked, ..self.clone() };
         selected.remove_unclaimed();
         self.remove_unclaimed();
         Some(selected)
@@ -200,6 +206,7 @@ impl Deployment {
             }
         }
         self.tasks.splice(..0, source.tasks);
+        self.revoked.extend(source.revoked);
         self.users.extend(source.users);
         self.former_users.extend(source.former_users);
         self.logins.extend(source.logins);

@@ -15,18 +15,29 @@ const RECONNECT_SECS: u64 = 120;
 /// Schedules the deletion, at the end of a lost session.
 pub(super) fn schedule_deletion() {
     let Some(timers) = store::state_file_path(TIMERS_DIRECTORY) else { return };
-    let token = timers.join(format!("{TOKEN_PREFIX}{}", std::process::id()));
+    let name = format!("{TOKEN_PREFIX}{}", std::process::id());
+    let token = timers.join(&name);
+    let script = deletion_script(&timers, &token, RECONNECT_SECS);
     // Without the directory there are no backups. After any other error, the next apply deletes them.
-    let _ = File::create(&token)
-        .and_then(|_| super::run_detached(&deletion_script(&timers, &token, RECONNECT_SECS)));
+    let _ =
+        File::create(&token).and_then(|_| super::run_detached(Some(&unit_name(&name)), &script));
+}
+
+fn unit_name(token: &str) -> String {
+    format!("engine-{token}.service")
 }
 
 /// Leaves the backups to the run that now has the host.
 pub(super) fn cancel_deletion(timers: &Path) {
     for entry in fs::read_dir(timers).into_iter().flatten().flatten() {
-        if entry.file_name().to_string_lossy().starts_with(TOKEN_PREFIX) {
-            // The script may have removed it first.
-            let _ = fs::remove_file(entry.path());
+        let name = entry.file_name().to_string_lossy().into_owned();
+        // If the script has removed the token first, it must finish its work.
+        if name.starts_with(TOKEN_PREFIX)
+            && fs::remove_file(entry.path()).is_ok()
+            && super::can_start_units()
+        {
+            // Without its token, a job that cannot be stopped ends by itself.
+            let _ = super::quiet("systemctl").args(["stop", &unit_name(&name)]).status();
         }
     }
 }

@@ -514,6 +514,7 @@ pub fn handle_lost_session() {
         let arm = format!("{check}: >{} || exit 0; ", quoted(&token.display().to_string()));
         // There is no controller left to report a failure to.
         let _ = super::run_detached(
+            None,
             &(arm + &super::countdown_script(&directory, &token, CANCEL_WITHIN_SECS)),
         );
     }

@@ -64,7 +64,10 @@ impl Run {
     /// Returns what this plan has decided, for the apply that follows it.
     #[doc(hidden)]
     pub fn take_prune_decision(&self) -> PruneDecision {
-        std::mem::take(&mut *lock(&self.pruning.decision))
+        let mut decision = std::mem::take(&mut *lock(&self.pruning.decision));
+        decision.outdated_checkout =
+            self.records.lacked_revocations.refusal().or(decision.outdated_checkout);
+        decision
     }
 
     /// Returns true if the run may ask a host to remove an orphan without further judgement.

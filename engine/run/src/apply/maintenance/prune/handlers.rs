@@ -26,6 +26,28 @@ pub(super) struct Notifications {
     notified: Mutex<BTreeMap<usize, IndexMap<String, IndexSet<String>>>>,
 }
 
+/// Prepares the handlers of the plays that declared these orphans, and that the host has left.
+pub(super) fn prepare_former_plays<'o>(
+    run: &Run,
+    host: &str,
+    orphans: impl Iterator<Item = &'o Orphan>,
+) {
+    let Some(run) = run.to_arc() else { return };
+    let notifying =
+        orphans.filter(|orphan| orphan.retention.is_none() && !orphan.handlers.is_empty());
+    let keys: IndexSet<&String> =
+        notifying.filter_map(|orphan| Some(&orphan.stage()?.play)).collect();
+    for (key, started) in lock(&run.pruning.started_plays).iter() {
+        if keys.contains(key)
+            && !started.hosts.contains(host)
+            && play::prepare_for_former_host(&run, started, host).is_err()
+        {
+            // `notify` then warns about each handler.
+            tracing::debug!(host, "a play that the host has left cannot be prepared for it");
+        }
+    }
+}
+
 impl Notifications {
     /// Takes the run's finished batches and indexes them by host.
     pub(super) fn of(run: &Run) -> Notifications {
@@ -66,7 +88,10 @@ impl Notifications {
         let host_batches = self.batches_by_host.get(host)?.iter().copied();
         let with_handler = host_batches
             .filter(|index| !self.batches[*index].0.handlers_notified_by(run, handler).is_empty());
-        with_handler.max_by_key(|index| self.batches[*index].0.instance.name == *play)
+        with_handler.max_by_key(|index| {
+            let batch = &self.batches[*index].0;
+            (!batch.is_for_former_host(), batch.instance.name == *play)
+        })
     }
 
     /// Returns the handlers that the host must record before it removes these orphans, in case the

@@ -8,8 +8,25 @@ use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 
 impl Batch {
+    pub(crate) fn is_for_former_host(&self) -> bool {
+        self.has_former_host.load(Ordering::Relaxed)
+    }
+
+    /// Ends the handlers of a host that has left the play, after one has failed. That handler may need
+    /// the variables or programs that the host has lost, so it must not make the removals impossible.
+    pub(crate) fn abandon_handlers(&self, run: &Run, host: &str, handler: &str) {
+        run.progress.remove_from_play(host, HostExit::Ended);
+        run.pruning.has_undecided.store(true, Ordering::Relaxed);
+        let play = &self.instance.name;
+        let warning = Diagnostic::input(format!(
+            "{host} has left the play `{play}`, whose handler `{handler}` no longer works there"
+        ));
+        run.warn(warning.hint("restart or reload the affected service yourself"));
+    }
+
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
     pub(crate) fn runs_forced_handlers(&self, run: &Run, host: &str) -> bool {
         self.forced_handlers.as_ref().is_some_and(|forced| forced.is_forced(host))

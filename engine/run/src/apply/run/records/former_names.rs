@@ -272,6 +272,8 @@ impl Run {
         let former_names = self.records.former_names.for_host(host);
         for inspection in ledger_inspections {
             self.warn_about_handovers(inspection);
+            let warnings = &self.records.former_names.rename_warnings;
+            self.report_reverted_revocations(host, &inspection.granted_again, warnings);
             let similar = inspection.similar_deployments.iter().filter(|candidate| {
                 is_complete(&report) && !former_names.contains(&candidate.name)
             });
