@@ -47,3 +47,13 @@ fn an_edit_to_the_genesis_of_a_started_node_is_drift() {
     let output = project.run(2, "drift -i hosts");
     assert!(output.contains("out/g "), "{output}");
 }
+
+#[test]
+fn undo_keeps_the_genesis_that_a_node_has_started_with() {
+    let project = merged(WITH_DATA);
+    let agreed = project.lines("out/g");
+    project.write("out/blocks/1", "");
+    let output = project.run(2, "undo --yes -i hosts site.yaml");
+    assert_eq!(project.lines("out/g"), agreed, "{output}");
+    assert!(!project.path("out/g.own").exists(), "{output}");
+}

@@ -155,7 +155,7 @@ fn a_playbook_of_five_modules_keeps_its_chain() {
     chain.expect_restored(&genesis);
 
     // The undo is partial, because commands have created the restored node's keys.
-    println!("{}", chain.undo().expect_exit(2).out);
+    chain.undo().expect_exit(2);
     assert_eq!(chain.status(LOST), None);
     chain.expect_new_blocks("undo", &SURVIVORS, &genesis);
 

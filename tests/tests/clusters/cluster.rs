@@ -509,7 +509,7 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     let password = ["-e", "loom_backup_password=sesame-seed"];
     let back_up = || engine(&["apply", "--yes", "playbooks/loom/backup.yaml"], &password);
     back_up().expect_exit(0);
-    let backup = || read(checkout.path("inventory/loom-keys/loom-3.json"));
+    let backup = || read(checkout.path("inventory/.loom-keys/loom-3.json"));
     let (saved, secret) = (backup(), serde_json::from_str::<Value>(&read(key("loom-3"))).unwrap());
     assert!(!saved.contains(secret["priv_key"]["value"].as_str().unwrap()));
 

@@ -192,6 +192,12 @@ fn write_merged_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     };
     warnings.into_iter().for_each(|warning| host.warn(warning));
     own::prepare_merge(args, host, &genesis, text.as_bytes(), is_founding)?;
+    // Existing data belongs to the previous genesis, so a replacement can still be undone.
+    if let Some(data) = &args.data
+        && !agreement::has_data(args, host)?
+    {
+        host.record_dependent_data(data);
+    }
     write_file(args, host, &args.path, text.clone().into_bytes())?;
     let counts = Value::map(counts.into_iter().map(|(path, count)| (path, Value::from(count))));
     let outcome = Outcome::new()

@@ -12,7 +12,7 @@ loom_binary_version: ""
 loom_allow_pause: false
 
 # The directory on the controller for backups of the nodes' keys, and the password that encrypts them.
-loom_backup_directory: "{{ inventory_dir }}/loom-keys"
+loom_backup_directory: "{{ inventory_dir }}/.loom-keys"
 loom_backup_password: ""
 # The hosts that get their keys from a backup. Their previous machines must never run again.
 loom_restore: []

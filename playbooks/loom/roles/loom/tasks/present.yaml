@@ -38,9 +38,11 @@
       `-e loom_state=absent --limit HOST`
     quiet: true
   vars:
-    loom_twins: "{{ loom_records | select | selectattr('validator', 'equalto', loom_node.validator) | map(attribute='host') | list }}"
+    # A node that is not in the genesis may have been elected since. Its clone has the same peer ID.
+    loom_field: "{{ 'validator' if loom_node.validator else 'id' }}"
+    loom_twins: "{{ loom_records | select | selectattr(loom_field, 'equalto', loom_node[loom_field]) | map(attribute='host') | list }}"
   any_errors_fatal: true
-  when: loom_node.validator | length > 0
+  when: loom_holders | length > 0 and loom_node[loom_field] | length > 0
 
 - name: Create the node's user
   user:

@@ -38,6 +38,7 @@ pub fn begin_undo_recording(
         handlers: Vec::new(),
         is_task: false,
         sources: Vec::new(),
+        dependent_data: Vec::new(),
         last_source: None,
         manager: Some(ServiceManager::System),
         watched: Vec::new(),
@@ -179,6 +180,18 @@ impl Host {
         let name = capture.secrets.mask(&Resource::of_path(&source).id.name);
         let (path, stamp) = (Resource::new(Kind::File, name), size_and_mtime(&source));
         capture.sources.push(CopySource { path, stamp });
+    }
+
+    /// Notes that a service will create `data` from the next file that the module writes. Once that
+    /// data exists, an undo does not restore the file's previous content.
+    #[doc(hidden)]
+    pub fn record_dependent_data(&mut self, data: &Path) {
+        let Some(capture) = self.memory.agent.get_mut::<Capture>() else { return };
+        if self.live {
+            let data = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
+            let name = capture.secrets.mask(&Resource::of_path(&data).id.name);
+            capture.dependent_data.push(Resource::new(Kind::File, name));
+        }
     }
 
     /// Returns the last file on the host that the current request has copied from.

@@ -158,6 +158,7 @@ impl History {
         let sources: IndexSet<_> = inherited.chain(&origin.sources).cloned().collect();
         if let Some(changes) = self.resources.get_mut(resource) {
             changes.origin.is_declared |= origin.is_declared;
+            changes.origin.dependent_data.extend(origin.dependent_data.iter().cloned());
             changes.origin.sources = sources.into_iter().collect();
         }
     }

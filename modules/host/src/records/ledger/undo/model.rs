@@ -75,6 +75,9 @@ pub(super) struct ContentOrigin {
     pub(super) is_declared: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) sources: Vec<CopySource>,
+    /// The paths at which a service will create data that is valid only with this content.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) dependent_data: Vec<Resource>,
 }
 
 /// A file on the host from which a task has copied.

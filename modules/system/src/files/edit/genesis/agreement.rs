@@ -25,7 +25,7 @@ pub(super) enum Source {
     Parts(Vec<Value>),
 }
 
-fn has_data(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
+pub(super) fn has_data(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
     let Some(data) = &args.data else { return Ok(false) };
     Ok(match host.files().stat_followed(data)? {
         Some(stat) if stat.kind == FileKind::Directory => {

@@ -65,6 +65,8 @@ pub(super) struct Capture {
     pub(super) is_task: bool,
     /// The files from which the next file is copied.
     pub(super) sources: Vec<CopySource>,
+    /// The paths of the data that will depend on the next file.
+    pub(super) dependent_data: Vec<Resource>,
     /// The last file that the request has copied from, even in a dry run.
     pub(super) last_source: Option<PathBuf>,
     /// The manager of the units that the module works on; `None` for global units.
@@ -329,6 +331,7 @@ impl Recorder<'_> {
         original_of_backup(&path).is_none().then(|| ContentOrigin {
             is_declared: self.capture.owns_files || is_short_text || self.writer.recording.is_undo,
             sources: std::mem::take(&mut self.capture.sources),
+            dependent_data: std::mem::take(&mut self.capture.dependent_data),
         })
     }
 

@@ -279,6 +279,7 @@ impl<'a> Assessor<'a, '_> {
                 let accounts = owners.iter().filter_map(|owner| self.accounts.get(owner));
                 item.needs.extend(accounts.map(|account| (*account).clone()));
                 if changes_content && wanted.contains_key(CONTENT_FIELD) {
+                    require_no_dependent_data(changes)?;
                     let was_removed = !has_kind(&current, Kind::File);
                     let lost = LostContent { fingerprint: fingerprint(wanted), was_removed };
                     let saved = self.restorer.saved_content(wanted, changes);
@@ -396,4 +397,15 @@ impl<'a> Assessor<'a, '_> {
             Some(DiscardedContent { fingerprint, is_reproducible: is_declared && fits, sources });
         Ok(())
     }
+}
+
+/// Fails if a service has created data that does not fit a file's previous content.
+fn require_no_dependent_data(changes: &ResourceHistory) -> Result<(), Obstacle> {
+    for data in &changes.origin.dependent_data {
+        let path = to_path(&data.id.name);
+        if path.read_dir().map_or_else(|_| path.exists(), |mut entries| entries.next().is_some()) {
+            return Err(Obstacle::Reason(format!("the data in {} depends on it", data.label())));
+        }
+    }
+    Ok(())
 }
