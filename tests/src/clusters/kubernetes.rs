@@ -23,11 +23,13 @@ type Store = BTreeMap<String, Value>;
 type ApiError = (u16, &'static str, String);
 
 /// The supported kinds: group and version, kind, plural name, and whether it is namespaced.
-const KINDS: [(&str, &str, &str, bool); 5] = [
+const KINDS: [(&str, &str, &str, bool); 7] = [
     ("v1", "Namespace", "namespaces", false),
     ("v1", "Secret", "secrets", true),
     ("v1", "ConfigMap", "configmaps", true),
     ("v1", "Service", "services", true),
+    ("v1", "PersistentVolumeClaim", "persistentvolumeclaims", true),
+    ("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "volumesnapshots", true),
     ("apps/v1", "StatefulSet", "statefulsets", true),
 ];
 
@@ -261,6 +263,12 @@ fn validate(before: Option<&Value>, mut after: Value) -> Result<Value, ApiError>
         return invalid(
             "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'template', and 'updateStrategy' are forbidden",
         );
+    }
+    if kind == "PersistentVolumeClaim"
+        && before.is_some_and(|before| before["spec"] != after["spec"])
+    {
+        // Only a bound claim can grow, and nothing binds claims here.
+        return invalid("spec: Forbidden: spec is immutable after creation");
     }
     let generation =
         before.and_then(|before| before["metadata"]["generation"].as_u64()).unwrap_or(0);

@@ -65,6 +65,13 @@ impl Api {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
+    /// Creates an object as another user, and returns whether the server accepted it.
+    fn create(&self, collection: &str, object: &Value) -> bool {
+        let name = object["metadata"]["name"].as_str().unwrap();
+        let path = format!("{collection}/{name}?fieldManager=somebody");
+        self.send("PATCH", &path, "application/apply-patch+yaml", object)["kind"] == object["kind"]
+    }
+
     fn stateful_set(&self, environment: &str) -> Value {
         self.request(
             "GET",
@@ -148,12 +155,16 @@ impl Environments {
     fn engine(&self, command: &[&str], environment: &str, playbook: &str, more: &[&str]) -> Run {
         let (inventory, path) =
             (format!("inventory/geth/{environment}.yaml"), format!("playbooks/geth/{playbook}"));
-        let args = [command, &["-i", &inventory, &path], more].concat();
-        let run = Program::engine(args, &self.checkout.home(), &self.checkout.root())
-            .with_env("GETH_JWT", JWT)
-            // Otherwise the apply would hold root's lock on this machine, which other tests need.
-            .with_env("XDG_STATE_HOME", self.checkout.home().join("state"))
-            .run();
+        self.run(&[command, &["-i", &inventory, &path], more].concat())
+    }
+
+    fn run(&self, args: &[&str]) -> Run {
+        let run =
+            Program::engine(args.iter().copied(), &self.checkout.home(), &self.checkout.root())
+                .with_env("GETH_JWT", JWT)
+                // Otherwise the apply would hold root's lock on this machine, which other tests need.
+                .with_env("XDG_STATE_HOME", self.checkout.home().join("state"))
+                .run();
         assert!(
             !run.out.contains(&JWT[..12]) && !run.err.contains(&JWT[..12]),
             "the secret is shown:\n{}\n{}",
@@ -175,7 +186,9 @@ impl Environments {
             .iter()
             .enumerate()
             .map(|(index, age)| {
-                format!("--namespace=geth-{environment}*' exec geth-{index} '*) echo {age};; ")
+                let pod = format!("--namespace=geth-{environment}*' exec geth-{index} '*");
+                let status = format!("Geth/v1.17.5, full node, peers {index}, height 7");
+                format!("{pod}peerCount*) echo '\"{status}\"';; {pod}) echo {age};; ")
             })
             .collect();
         let path = self.checkout.path("kubectl");
@@ -233,6 +246,8 @@ fn five_environments_from_one_playbook(environments: Environments) {
         "{}",
         stalled.err
     );
+    let status = "geth-1: Geth/v1.17.5, full node, peers 1, height 7";
+    assert!(stalled.err.contains(status), "{}", stalled.err);
     let tolerant = ["-e", "geth_max_block_age=900", "-e", "geth_replicas=2"];
     environments.check("qa", &[12, 600], &tolerant).expect_exit(0);
     environments.check("qa", &[12], &[]).expect_exit(3);
@@ -280,9 +295,11 @@ fn five_environments_from_one_playbook(environments: Environments) {
 
     // A service that is no longer wanted is removed. Later, each environment is removed on its own.
     let plan = environments.plan("production", &["-e", "geth_p2p_service="], 2);
-    assert_eq!(plan.resources("production").len(), 1, "{}", plan.out);
+    assert_eq!(plan.resources("production").len(), 2, "the pods change their port: {}", plan.out);
     assert!(
-        plan.resources("production")[0].starts_with("- Service geth-production/geth-p2p"),
+        plan.resources("production")
+            .iter()
+            .any(|line| line.starts_with("- Service geth-production/geth-p2p")),
         "{}",
         plan.out
     );
@@ -342,6 +359,118 @@ fn a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials(
         assert_eq!(admitted["kind"], "Pod", "{admitted}");
         pod["spec"]["securityContext"] = json!({});
         assert_eq!(environments.api.send("POST", &path, "application/json", &pod)["code"], 403);
+    }
+    environments.converge("staging", &["-e", "geth_state=absent"]);
+}
+
+fn a_new_secret_replaces_the_pods(environments: Environments) {
+    let pod = || environments.api.stateful_set("develop")["spec"]["template"].take();
+    environments.converge("develop", &[]);
+    let before = pod();
+    let (home, root) = (environments.checkout.home(), environments.checkout.root());
+    std::fs::write(root.join("password"), "a password").unwrap();
+    std::fs::write(root.join("jwt.yaml"), format!("geth_jwt: {}0\n", &JWT[..63])).unwrap();
+    let password = "--vault-password-file=password";
+    Program::engine(["vault", "encrypt", password, "jwt.yaml"], &home, &root).run().expect_exit(0);
+    environments.converge("develop", &[password, "-e", "@jwt.yaml"]);
+    assert_ne!(pod(), before);
+    assert!(!pod().to_string().contains(&JWT[..12]));
+
+    // The secret's checksum does not hide the other changes.
+    let plan =
+        environments.plan("develop", &[password, "-e", "@jwt.yaml", "-e", "geth_memory=5Gi"], 2);
+    assert!(plan.out.contains("4Gi -> 5Gi"), "{}", plan.out);
+    environments.converge("develop", &["-e", "geth_state=absent"]);
+}
+
+fn nodes_listen_on_the_port_that_peers_reach(environments: Environments) {
+    let exposed_port = |environment: &str, variables: &str, field: &str| {
+        environments.converge(environment, &["-e", variables]);
+        let path = format!("/api/v1/namespaces/geth-{environment}/services/geth-p2p");
+        let service = environments.api.request("GET", &path, &Value::Null);
+        let nodes = environments.api.stateful_set(environment);
+        let geth = &nodes["spec"]["template"]["spec"]["containers"][0];
+        for port in service["spec"]["ports"].as_array().unwrap() {
+            let target = json!({"name": port["targetPort"], "containerPort": port[field], "protocol": port["protocol"]});
+            assert!(geth["ports"].as_array().unwrap().contains(&target), "{port} {geth}");
+            let option = json!(format!("--port={}", port[field]));
+            assert!(geth["args"].as_array().unwrap().contains(&option), "{port} {geth}");
+        }
+        service["spec"]["ports"][0][field].clone()
+    };
+    let default = "geth_p2p_service=NodePort";
+    assert_ne!(
+        exposed_port("production", default, "nodePort"),
+        exposed_port("staging", default, "nodePort")
+    );
+    assert_eq!(exposed_port("production", "geth_p2p_port=30010", "nodePort"), 30010);
+    assert_eq!(exposed_port("production", default, "nodePort"), 30010, "a Service keeps its port");
+    let balanced = "geth_p2p_service=LoadBalancer geth_p2p_port=4000";
+    assert_eq!(exposed_port("staging", balanced, "port"), 4000);
+    for environment in ["production", "staging"] {
+        environments.converge(environment, &["-e", "geth_state=absent"]);
+    }
+}
+
+fn replicas_are_added_from_a_snapshot(environments: Environments) {
+    let api = &environments.api;
+    if environments.control_plane.is_some() {
+        let schema = json!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
+        let definition = json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "metadata": {"name": "volumesnapshots.snapshot.storage.k8s.io", "annotations": {"api-approved.kubernetes.io": "unapproved"}},
+            "spec": {"group": "snapshot.storage.k8s.io", "scope": "Namespaced", "names": {"kind": "VolumeSnapshot", "plural": "volumesnapshots"},
+                "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}]}});
+        assert!(api.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", &definition));
+    }
+    environments.converge("staging", &[]);
+    // In a complete cluster, the StatefulSet's controller creates this claim.
+    let claims = "/api/v1/namespaces/geth-staging/persistentvolumeclaims";
+    let spec = api.stateful_set("staging")["spec"]["volumeClaimTemplates"][0]["spec"].take();
+    let first = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-geth-0"}, "spec": spec});
+    assert!(api.create(claims, &first));
+
+    let snapshots = "/apis/snapshot.storage.k8s.io/v1/namespaces/geth-staging/volumesnapshots";
+    for (replicas, name) in [(2, "monday"), (3, "friday")] {
+        let variables = format!("geth_replicas={replicas} geth_snapshot={name}");
+        let refused = environments.plan("staging", &["-e", &variables], 3);
+        assert!(refused.out.contains("is not ready"), "{}", refused.out);
+        let snapshot = json!({"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshot", "metadata": {"name": name}});
+        assert!(api.create(snapshots, &snapshot));
+        api.request(
+            "PATCH",
+            &format!("{snapshots}/{name}"),
+            &json!({"status": {"readyToUse": true}}),
+        );
+        environments.plan("staging", &["-e", &variables, "--out", "plan.json"], 2);
+        environments.run(&["apply", "plan.json", "-e", &variables]).expect_exit(0);
+        environments.plan("staging", &["-e", &variables], 0);
+    }
+    // The volumes outlast the variable and their nodes.
+    environments.converge("staging", &["--prune"]);
+    for (index, source) in [Value::Null, json!("monday"), json!("friday")].iter().enumerate() {
+        let claim = api.request("GET", &format!("{claims}/data-geth-{index}"), &Value::Null);
+        assert_eq!(&claim["spec"]["dataSource"]["name"], source, "{claim}");
+        assert!(claim["metadata"]["deletionTimestamp"].is_null(), "{claim}");
+    }
+
+    // Only a restored node discards the key on its volume, and only at its first start.
+    let init = api.stateful_set("staging")["spec"]["template"]["spec"]["initContainers"][0].take();
+    let command: Vec<String> = serde_json::from_value(init["command"].clone()).unwrap();
+    let volume = environments.checkout.path("volume");
+    std::fs::create_dir_all(volume.join("geth")).unwrap();
+    for (pod, keeps_key) in
+        [("geth-0", true), ("geth-1", false), ("geth-1", true), ("geth-2", false)]
+    {
+        std::fs::write(volume.join("geth/nodekey"), "key").unwrap();
+        let variables =
+            [("RESTORED_PODS", init["env"][0]["value"].as_str().unwrap()), ("POD", pod)];
+        let status = Command::new(&command[0])
+            .args(&command[1..])
+            .envs(variables)
+            .current_dir(&volume)
+            .status();
+        assert!(status.unwrap().success());
+        assert_eq!(volume.join("geth/nodekey").exists(), keeps_key, "{pod}");
     }
     environments.converge("staging", &["-e", "geth_state=absent"]);
 }
@@ -461,6 +590,9 @@ macro_rules! test_on_both_servers {
 test_on_both_servers! {
     five_environments_from_one_playbook,
     a_consensus_client_and_a_snapshot_are_deployed_with_exec_credentials,
+    a_new_secret_replaces_the_pods,
+    nodes_listen_on_the_port_that_peers_reach,
+    replicas_are_added_from_a_snapshot,
     secrets_are_not_stored_and_drift_queries_the_server,
     templates_of_the_controller_become_objects,
 }

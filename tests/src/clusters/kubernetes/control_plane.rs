@@ -1,5 +1,5 @@
-//! A real Kubernetes control plane on loopback: etcd, the API server and the namespace controller.
-//! It has no nodes, so it runs no pods.
+//! A real Kubernetes control plane on loopback: etcd, the API server and the controllers that delete
+//! namespaces and volume claims. It has no nodes, so it runs no pods.
 
 use crate::links::hex;
 use crate::{Failure, conda};
@@ -85,7 +85,8 @@ impl ControlPlane {
         plane.wait_until_ready()?;
         plane.spawn(
             "kube-controller-manager",
-            "--kubeconfig=kubeconfig --controllers=namespace-controller --leader-elect=false --secure-port=0",
+            "--kubeconfig=kubeconfig --controllers=namespace-controller,persistentvolumeclaim-protection-controller \
+             --leader-elect=false --secure-port=0",
         )?;
         Ok(plane)
     }

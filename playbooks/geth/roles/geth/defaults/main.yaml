@@ -39,6 +39,8 @@ geth_rpc_api: [eth, net, web3]
 
 # The Service type for internet peers: NodePort, or LoadBalancer (Kubernetes 1.26 or later). If empty, connections are outbound only.
 geth_p2p_service: ""
+# The port that this Service exposes and that the nodes advertise. If empty, the playbook chooses it.
+geth_p2p_port: ""
 
 # The JWT secret shared by the nodes and their consensus client (64 hex digits); keep it in a vault. Required except for dev.
 geth_jwt: ""

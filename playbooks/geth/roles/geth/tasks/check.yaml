@@ -14,6 +14,25 @@
     fail_msg: "{{ geth_namespace }}: the number of ready nodes is not {{ geth_replicas }}"
     quiet: true
 
+# This only reports, so checking a dev network does not require kubectl.
+- name: Read each node's status
+  command:
+    argv: "{{ geth_kubectl_in_namespace + ['exec', item, '--container=geth', '--'] + geth_print_status }}"
+  loop: "{{ geth_pods }}"
+  register: geth_statuses
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
+# The console prints a string in quotes.
+- name: Show each node's status
+  debug:
+    msg: >-
+      {{ item.item }}: {{ item.stdout | trim | trim('"') if item.rc == 0 else 'unknown: ' ~ item.stderr | default(item.msg, true) }}
+  loop: "{{ geth_statuses.results }}"
+  loop_control:
+    label: "{{ item.item }}"
+
 # A pod is ready as soon as JSON-RPC responds, even if its node never syncs. The dev network makes blocks only for transactions.
 - name: Check that the nodes follow the chain
   when: geth_network != 'dev'
@@ -21,7 +40,7 @@
     - name: Read the age of each node's newest block
       command:
         argv: "{{ geth_kubectl_in_namespace + ['exec', item, '--container=geth', '--'] + geth_print_block_age }}"
-      loop: "{{ range(geth_replicas | int) | map('string') | map('regex_replace', '^', 'geth-') | list }}"
+      loop: "{{ geth_pods }}"
       register: geth_block_ages
       check_mode: false
       changed_when: false

@@ -11,6 +11,9 @@
     quiet: true
   when: geth_runs_consensus
 
+- name: Inspect the environment
+  import_tasks: observe.yaml
+
 # If the namespace is still terminating, this first waits for its removal.
 - name: Create the namespace
   k8s:
@@ -39,6 +42,15 @@
       data:
         jwt.hex: "{{ geth_jwt | b64encode }}"
   when: geth_network != 'dev'
+
+# A StatefulSet's claim template cannot change, but a new pod uses an existing claim with the right name.
+- name: Claim the volumes that do not come from the claim template
+  k8s:
+    kubeconfig: "{{ geth_kubeconfig or omit }}"
+    context: "{{ geth_context or omit }}"
+    namespace: "{{ geth_namespace }}"
+    definition: "{{ lookup('template', 'claims.yaml.j2') }}"
+  when: geth_own_claims | length > 0
 
 - name: Run the nodes, and remove obsolete services
   k8s:
