@@ -10,3 +10,15 @@
         tasks_from: check
       loop: [swarm, gluster, postgres, stack]
       when: cluster_state | default('present') == 'present'
+
+    # Only a manager can count the swarm's nodes.
+    - name: Show the node's status
+      debug:
+        msg: >-
+          Docker {{ docker.ServerVersion }}, {{ 'manager, peers ' ~ (docker.Swarm.Nodes - 1) if docker.Swarm.ControlAvailable else 'worker' }}
+          {%- for server in postgres_report.query_result | default([]) -%}
+          ; PostgreSQL {{ server.version }}, {{ server.role }}, WAL position {{ server.lsn }}
+          {%- endfor -%}
+      vars:
+        docker: "{{ swarm_daemon.host_info }}"
+      when: cluster_state | default('present') == 'present'

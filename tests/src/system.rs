@@ -83,7 +83,7 @@ impl System {
 
     /// Runs the system's own `check.yaml`.
     #[track_caller]
-    pub fn check(&self, extra_args: &[&str]) {
-        self.engine(&["apply", "--yes"], "check.yaml", extra_args).expect_exit(0);
+    pub fn check(&self, extra_args: &[&str]) -> Run {
+        self.engine(&["apply", "--yes"], "check.yaml", extra_args).expect_exit(0)
     }
 }

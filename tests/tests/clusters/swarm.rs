@@ -135,7 +135,9 @@ impl Cluster {
     #[track_caller]
     fn converge_and_check(&self) {
         self.converge(&[]);
-        self.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0);
+        let report = self.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0).err;
+        assert!(report.contains(", manager, peers "), "{report}");
+        assert_eq!(report.matches(", primary, WAL position ").count(), 1, "{report}");
     }
 
     /// Queries the database from a host, through the virtual IP.

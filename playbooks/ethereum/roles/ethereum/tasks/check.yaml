@@ -19,6 +19,26 @@
   register: ethereum_newest
   changed_when: false
 
+- name: Read the client's version
+  uri:
+    url: "{{ ethereum_rpc }}"
+    method: POST
+    body_format: json
+    body: {jsonrpc: "2.0", id: 1, method: web3_clientVersion, params: []}
+  register: ethereum_client_version
+  changed_when: false
+
+- name: Read the node's command line
+  systemd:
+    name: ethereum
+  register: ethereum_service
+
+- name: Show the node's status
+  debug:
+    msg: >-
+      {{ ethereum_client_version.json.result }}, {{ 'signer' if '--mine' in ethereum_service.status.ExecStart.split() else 'observer' }},
+      peers {{ ethereum_connected.json.result | int(base=16) }}, height {{ ethereum_newest.json.result | int(base=16) }}
+
 - name: Wait until every node is three blocks past the newest block
   uri:
     url: "{{ ethereum_rpc }}"

@@ -54,6 +54,24 @@
   register: quorum_newest
   changed_when: false
 
+- name: Read the node's status
+  uri:
+    url: "{{ quorum_url | default(quorum_rpc) }}"
+    method: POST
+    body_format: json
+    body: {jsonrpc: "2.0", id: 1, method: "{{ item }}", params: []}
+  loop: [admin_nodeInfo, raft_role, net_peerCount]
+  register: quorum_report
+  changed_when: false
+
+- name: Show the node's status
+  debug:
+    msg: >-
+      {{ quorum_reported.admin_nodeInfo.name }}, {{ quorum_reported.raft_role }},
+      peers {{ quorum_reported.net_peerCount | int(base=16) }}, height {{ quorum_newest.json.result | int(base=16) }}
+  vars:
+    quorum_reported: "{{ dict(quorum_report.results | map(attribute='item') | zip(quorum_report.results | map(attribute='json.result'))) }}"
+
 - name: Read the block that all nodes have
   uri:
     url: "{{ quorum_url | default(quorum_rpc) }}"

@@ -51,3 +51,14 @@
   until: postgres_nodes.query_result | default([], true) | rejectattr('status', 'equalto', 'up') | list | length == 0
   retries: "{{ cluster_timeout }}"
   delay: 1
+
+- name: Read the server's status
+  postgresql_query:
+    <<: *through_pgpool
+    login_port: "{{ postgres_port }}"
+    query: >-
+      SELECT split_part(current_setting('server_version'), ' ', 1) AS version,
+      CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END AS role,
+      (CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END)::text AS lsn
+  register: postgres_report
+  when: cluster_keeps

@@ -13,3 +13,7 @@
     fail_msg: a manager cannot be reached
     quiet: true
   when: cluster_keeps
+
+- name: Read Docker's status
+  docker_host_info:
+  register: swarm_daemon
