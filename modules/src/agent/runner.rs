@@ -218,6 +218,7 @@ pub(super) fn process_messages(
                 }
             }
             ToAgent::RecordRunEnd { run, has_succeeded } => {
+                records.journal.warn_about_missing_files(user);
                 let close_result = records.ledger.close(
                     &mut host,
                     ModuleRegistry {

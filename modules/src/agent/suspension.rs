@@ -11,11 +11,14 @@ use std::io;
 pub(super) fn suspend(mut host: Host, records: &RunRecords, lock_holder: Option<u32>) -> FromAgent {
     lock_holder.into_iter().for_each(host::unstable::lend_run_lock);
     let overlay = host.export_overlay();
-    FromAgent::Suspended { state: Encoded::new(&(host.into_handover(), &records.ledger)), overlay }
+    let state = (host.into_handover(), &records.ledger, records.journal.written_files());
+    FromAgent::Suspended { state: Encoded::new(&state), overlay }
 }
 
 pub(super) fn resume(state: &Encoded, host: &mut Host, records: &mut RunRecords) -> io::Result<()> {
-    let (handover, ledger): (HostHandover, _) = state.decode().map_err(io::Error::other)?;
+    let (handover, ledger, journals): (HostHandover, _, Vec<_>) =
+        state.decode().map_err(io::Error::other)?;
+    records.journal.expect_files(journals);
     records.ledger = ledger;
     host.restore_handover(handover)
 }

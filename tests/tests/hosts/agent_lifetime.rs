@@ -7,9 +7,8 @@ use tests::tasks::HostFixture;
 const APPLY: &[&str] = &["apply", "--yes", "--become"];
 
 const NODE: &str = "
-- user: {name: node, system: true, home: /srv/node, create_home: false}
-- file: {path: /data, state: directory, owner: node}
 - mount: {path: /srv/node, src: /data, fstype: none, opts: bind, state: mounted}
+- {copy: {dest: /opt/shared/peers, content: new}, become_user: node}
 - {copy: {dest: /srv/node/key, content: key}, become_user: node}";
 
 /// Boots a host with a root login, and then a hardened one with a sudo login.
@@ -22,15 +21,17 @@ fn on_both_hosts(test: impl Fn(&HostFixture)) {
 #[ignore = "needs test hosts"]
 fn a_home_on_a_data_disk_can_be_unmounted() {
     on_both_hosts(|host| {
-        host.sh("mkdir /data");
+        host.sh("useradd -rd /srv/node node && install -d -o node /data /opt/shared");
+        host.sh("echo old >/opt/shared/peers && chown node: /opt/shared/peers");
         host.engine(APPLY, NODE).expect_exit(0);
         assert_eq!(host.sh("find /data -name 'agent-*'"), "");
         assert_eq!(host.sh("stat -c '%U %a' /var/cache/engine/agent-*"), "root 755");
         host.engine(&["undo", "--yes", "--become"], NODE).expect_exit(0);
-        assert_eq!(host.sh("findmnt /srv/node; grep node: /etc/passwd; ls /data"), "");
+        assert_eq!(host.sh("findmnt /srv/node; ls /data; cat /opt/shared/peers"), "old");
 
         let tasks = format!("{NODE}\n- mount: {{path: /srv/node, state: unmounted}}");
-        host.engine(APPLY, &tasks).expect_exit(0);
+        let run = host.engine(APPLY, &tasks).expect_exit(0);
+        assert!(run.err.contains("the home of node no longer has"), "{}", run.err);
         assert_eq!(host.sh("findmnt /srv/node; ls /data"), "key");
     });
 }

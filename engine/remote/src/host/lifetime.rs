@@ -8,7 +8,7 @@ use super::Host;
 use crate::Shared;
 use crate::agent::{Agent, HostCallbacks};
 use futures::future::{BoxFuture, join_all};
-use language::diagnostic::Result;
+use language::diagnostic::{Kind, Result};
 use protocol::hash_map::HashMap;
 use protocol::wire::{Encoded, Session, ToAgent};
 use std::sync::{Arc, Weak};
@@ -91,20 +91,20 @@ impl Host {
     /// Starts the suspended agents again, for a question that all users must answer.
     pub(crate) async fn resume_agents(self: &Arc<Self>, shared: &Arc<Shared>) {
         let suspended = self.transient.suspended.lock().await;
-        let users: Vec<_> = suspended.values().map(|(user, _)| user.clone()).collect();
+        let users: Vec<_> = suspended.values().filter_map(|(user, _)| user.clone()).collect();
         drop(suspended);
         // A host that has lost its agents is probably down.
         if users.is_empty() || !self.all_agents_alive() {
             return;
         }
-        for result in join_all(users.iter().map(|user| self.agent(shared, user.as_ref()))).await {
-            // The run may have removed or renamed the account.
-            if let Err(error) = result {
-                tracing::debug!(
-                    host = self.name(),
-                    error = error.summary,
-                    "an agent cannot resume"
-                );
+        let results = join_all(users.iter().map(|user| self.agent(shared, Some(user)))).await;
+        for (Become { user, .. }, result) in users.iter().zip(results) {
+            // The run may have removed the account, and its records with it.
+            if let Some(error) = result.err().filter(|error| error.kind != Kind::NoUser) {
+                let (host, reason) = (self.name(), &error.summary);
+                shared.emit_warning(format!(
+                    "{host}: the tasks that ran as {user} are not in its ledger yet: {reason}"
+                ));
             }
         }
     }

@@ -49,6 +49,8 @@ struct HostUndo<'a> {
     context: StepContext,
     /// The users who have changes to revert, with root last.
     logins: Vec<(&'a str, &'a Login)>,
+    /// The users whose homes the undo unmounts.
+    users_losing_home: Vec<&'a str>,
     /// What is not undone, grouped by reason.
     not_undone: IndexMap<String, IndexSet<String>>,
     /// The users to remove, each with the login that has created it.
@@ -182,6 +184,7 @@ impl Run {
                 ),
                 logins: history.logins_with_changes(runs),
                 not_undone: IndexMap::new(),
+                users_losing_home: Vec::new(),
                 new_users: Vec::new(),
                 has_changed: false,
                 has_changed_service: false,
@@ -228,6 +231,8 @@ impl<'a> HostUndo<'a> {
         };
         let holds = Holds::decide(&assessments);
         self.context.hold(&holds);
+        let unmounted = self.history.homes.iter().filter(|(_, home)| holds.unmounts(home));
+        self.users_losing_home = unmounted.map(|(user, _)| user.as_str()).collect();
         for (label, reason) in holds.reasons() {
             self.not_undone.entry(reason).or_default().insert(label);
         }
@@ -288,6 +293,7 @@ impl<'a> HostUndo<'a> {
             return;
         }
         self.run_step_as_all_users("stop services", UndoStep::StopServices).await;
+        self.finish_users_losing_home().await;
         self.run_step_as_all_users("remove new paths", UndoStep::RemovePaths).await;
         self.restore_accounts().await;
         for (name, step) in [
@@ -312,6 +318,28 @@ impl<'a> HostUndo<'a> {
         self.run_step_as_all_users("remove new groups", UndoStep::RemoveGroups).await;
         let packages = UndoStep::RemovePackages(self.undo.removes_packages);
         self.run_step_as_all_users("remove new packages", packages).await;
+    }
+
+    /// Runs the remaining steps of the users whose undo data is about to be unmounted.
+    async fn finish_users_losing_home(&mut self) {
+        let (early, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.logins)
+            .into_iter()
+            .partition(|(user, _)| self.users_losing_home.contains(user));
+        self.logins = early;
+        for (name, step) in [
+            ("remove new paths before the unmount", UndoStep::RemovePaths),
+            ("restore paths before the unmount", UndoStep::RestorePaths),
+            ("restore settings before the unmount", UndoStep::RestoreSettings),
+            ("restore packages before the unmount", UndoStep::RestorePackages),
+            ("start services before the unmount", UndoStep::StartServices(true)),
+            (
+                "remove new packages before the unmount",
+                UndoStep::RemovePackages(self.undo.removes_packages),
+            ),
+        ] {
+            self.run_step_as_all_users(name, step).await;
+        }
+        self.logins = others;
     }
 
     /// Restores accounts, after removing the new users that have taken their IDs.

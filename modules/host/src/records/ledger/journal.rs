@@ -25,7 +25,7 @@ use protocol::messages;
 use protocol::messages::{JournalStep, Response, RunIdentity};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -43,6 +43,9 @@ pub type StepEffects = (Vec<Resource>, Option<ExecutedTask>);
 #[derive(Default, Serialize, Deserialize)]
 pub struct RunJournals {
     journals: HashMap<PathBuf, Journal>,
+    /// The names of the files that suspended agents of this run have written to.
+    #[serde(default)]
+    expected_files: BTreeSet<PathBuf>,
     /// The identity of the run.
     pub claim: Option<RunIdentity>,
     #[serde(skip)]
@@ -100,6 +103,34 @@ impl RunJournals {
             .entry(file.clone())
             .or_insert_with(|| Journal::read(&file).continue_if_written_by(current_run));
         Some((file, log))
+    }
+
+    /// Returns the names of the files that this agent and its predecessors have written to.
+    #[doc(hidden)]
+    pub fn written_files(&self) -> Vec<PathBuf> {
+        let written = self.journals.iter().filter(|(_, log)| log.is_opened);
+        let names = written.filter_map(|(file, _)| file.file_name().map(PathBuf::from));
+        names.chain(self.expected_files.iter().cloned()).collect()
+    }
+
+    /// Takes over the `written_files` of a suspended agent.
+    #[doc(hidden)]
+    pub fn expect_files(&mut self, names: Vec<PathBuf>) {
+        self.expected_files.extend(names);
+    }
+
+    /// Warns if those files are gone, for example because the home was unmounted.
+    #[doc(hidden)]
+    pub fn warn_about_missing_files(&self, user: &str) {
+        let exists = |name: &PathBuf| {
+            let file = store::state_file_path("runs").map(|runs| runs.join(name));
+            file.is_some_and(|file| file.exists() || done_path(&file).exists())
+        };
+        if !self.expected_files.iter().all(exists) {
+            store::queue_notice(format!(
+                "the home of {user} no longer has this run's records, so drift and undo may miss the tasks that ran as that user"
+            ));
+        }
     }
 
     /// Reopens the files that were open when this value was serialised.

@@ -22,6 +22,8 @@ pub(super) struct HostHistory {
     pub(super) recorded_name: String,
     /// Root is last.
     users: Vec<(Login, UndoHistory)>,
+    /// The name and home of each user other than root. The home holds that user's undo data.
+    pub(super) homes: Vec<(String, String)>,
     /// The users whose records cannot be read.
     unread_users: Vec<String>,
     /// The users that the project has run tasks as, and whose records were not found.
@@ -64,6 +66,10 @@ impl Run {
             });
             users.push((part.login.clone(), history));
         }
+        let others = record.parts.iter().filter(|part| part.user != "root");
+        let homes = others
+            .filter_map(|part| Some((part.user.clone(), part.summary.part.home.clone()?)))
+            .collect();
         let has_no_runs =
             users.iter().all(|(_, user)| user.stored.is_empty() && user.recorded.is_empty());
         let mut unread_users = Vec::new();
@@ -107,6 +113,7 @@ impl Run {
             .collect();
         let (host, recorded_name) = (record.host, record.recorded_name);
         Ok(HostHistory {
+            homes,
             host,
             recorded_name,
             users,

@@ -6,6 +6,7 @@
 use super::model::Group;
 use super::resource::Resource;
 use crate::records::ledger::removal_check::LAST_COPY_REASON;
+use protocol::model::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -71,6 +72,8 @@ pub(super) struct DiscardedContent {
 pub struct Holds {
     pub(super) held: Vec<(Resource, String)>,
     is_partial: bool,
+    /// The mount points that the undo unmounts.
+    unmounted: Vec<String>,
 }
 
 impl Holds {
@@ -84,7 +87,18 @@ impl Holds {
         let revocations = items.iter().filter(|(_, item)| item.keeps_revocation);
         let reason = "it may give revoked access back; to review that, run `engine undo`";
         graph.roots.extend(revocations.map(|(resource, _)| (resource, reason.to_owned())));
-        Holds { held: graph.propagate(), is_partial }
+        let held = graph.propagate();
+        let unmounted = items.iter().filter_map(|(resource, item)| {
+            let path = resource.name_of(Kind::Mount).filter(|_| item.is_removal)?;
+            held.iter().all(|(kept, _)| kept != resource).then(|| path.to_owned())
+        });
+        let unmounted = unmounted.collect();
+        Holds { held, is_partial, unmounted }
+    }
+
+    /// Returns true if the undo unmounts a file system at or above this path.
+    pub fn unmounts(&self, path: &str) -> bool {
+        self.unmounted.iter().any(|mount_point| Path::new(path).starts_with(mount_point))
     }
 
     /// Returns true if a recorded resource cannot return to its previous state.
