@@ -132,7 +132,10 @@ fn a_prune_that_keeps_an_edited_key_is_incomplete() {
     let team = Team::new();
     team.commit("1", &["ann", "bob"]);
     team.run(0, PRUNE);
-    let keys = team.lines("hosts/db/keys").join("\n").replace("bob@example.org", "laptop");
+    let keys = team
+        .lines("hosts/db/keys")
+        .join("\n")
+        .replace("ssh-ed25519 AAAAbob", "no-pty ssh-ed25519 AAAAbob");
     team.write("hosts/db/keys", keys + "\n");
     team.commit("1", &["ann"]);
     assert!(team.run(2, PRUNE).contains("db: access is not revoked"));

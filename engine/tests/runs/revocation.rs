@@ -116,7 +116,10 @@ fn undo_skips_runs_that_only_repeat_commands() {
 #[test]
 fn a_saved_plan_that_keeps_an_edited_key_is_incomplete() {
     let team = team_of(&["ann", "bob"]);
-    let keys = team.lines("hosts/db/keys").join("\n").replace("bob@example.org", "laptop");
+    let keys = team
+        .lines("hosts/db/keys")
+        .join("\n")
+        .replace("ssh-ed25519 AAAAbob", "no-pty ssh-ed25519 AAAAbob");
     team.write("hosts/db/keys", keys + "\n");
     team.commit("1", &["ann"]);
     team.run(0, "plan --prune --out .state/plan.json");
@@ -166,4 +169,14 @@ fn a_revoked_key_that_returns_waits_for_a_decision() {
         team.run(0, "drift");
         assert_eq!(team.people_on("db"), remaining);
     }
+}
+
+#[test]
+fn another_comment_does_not_keep_a_key() {
+    let team = team_of(&["ann", "bob"]);
+    let keys = team.lines("hosts/db/keys").join("\n").replace("bob@example.org", "laptop");
+    team.write("hosts/db/keys", keys + "\n");
+    team.commit("1", &["ann"]);
+    team.run(0, PRUNE);
+    assert_eq!(team.people_on("db"), ["ann"]);
 }

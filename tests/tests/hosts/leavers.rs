@@ -126,3 +126,56 @@ fn an_undo_warns_only_about_ufw_rules_that_let_more_through() {
         assert_eq!(plan.contains("access"), warns, "{plan}");
     }
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_membership_ends_with_the_list_of_groups_and_cannot_return_unnoticed() {
+    let site = Site::new(1, &[]);
+    for (groups, expected) in
+        [(", groups: [adm, sudo]", "cy adm sudo"), (", groups: sudo", "cy sudo"), ("", "cy")]
+    {
+        site.set_tasks(&format!("user: {{name: cy{groups}}}"));
+        site.engine(0, "apply --yes --prune");
+        assert_eq!(site.hosts.sh(0, "id -Gn cy").trim(), expected);
+    }
+    site.engine(0, "drift");
+    site.hosts.sh(0, "usermod -aG sudo cy");
+    assert!(site.engine(2, "drift").contains("cy:sudo"));
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn an_undecided_rule_is_reported_when_two_logins_share_a_ledger() {
+    let site = Site::new(1, &[]);
+    site.set_tasks(
+        r#"{copy: {dest: /srv/other, content: x}, become: true, vars: {ansible_user: ubuntu}},
+        {name: Sudo, copy: {dest: '/etc/sudoers.d/{{ item }}', content: "{{ item }} ALL=ALL\n", mode: '0440'},
+         loop: [ann, bob], when: item != away, become: true}"#,
+    );
+    site.engine(0, "apply --yes -e away=nobody");
+    for command in ["apply --yes --prune -e away=bob", "drift"] {
+        assert!(site.engine(2, command).contains("/etc/sudoers.d/bob"));
+    }
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn drift_reports_a_host_that_has_missed_a_revocation() {
+    let site = Site::new(2, &[]);
+    for (pattern, team) in [("all", "ann, bob"), ("node-0", "ann")] {
+        let task =
+            format!("{{user: {{name: '{{{{ item }}}}', create_home: false}}, loop: [{team}]}}");
+        site.write(
+            "site.yaml",
+            &format!("- {{hosts: {pattern}, gather_facts: false, tasks: [{task}]}}"),
+        );
+        let commit = "git init -q && git add site.yaml && git -c user.name=a -c user.email=a@example.org commit -qm team";
+        let status = std::process::Command::new("sh")
+            .args(["-c", commit])
+            .current_dir(&site.directory)
+            .status();
+        assert!(status.unwrap().success());
+        site.engine(0, "apply --yes --prune");
+    }
+    assert!(site.engine(2, "drift").contains("node-1: user bob was revoked on other hosts"));
+}

@@ -395,3 +395,20 @@ fn drift_reports_lost_mount_options_crash_loops_and_edited_programs() {
     assert_eq!(site.hosts.sh(0, "tail -1 /usr/local/bin/tool").trim(), "echo 1.1.0");
     site.engine(&["drift", "-i", "hosts.yaml"]).expect_exit(0);
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_service_module_reports_an_outdated_unit_file_and_a_crash_loop() {
+    let site = Site::new();
+    let service = |state: &str| json!({"service": {"name": "app", "state": state}});
+    site.hosts.sh(0, r#"printf '[Service]\nRestart=always\nRestartSec=3\nExecStart=/bin/sh -c "test ! -e /srv/broken && exec sleep infinity"\n' >/etc/systemd/system/app.service
+        systemctl start app; echo Nice=1 >>/etc/systemd/system/app.service"#);
+    let restart = site.apply(&service("restarted")).expect_exit(0);
+    assert!(restart.err.contains("previous unit file"), "{}", restart.err);
+    site.apply(&service("started")).expect_exit(0);
+    site.inspect("touch /srv/broken; kill $pid");
+    let restarts =
+        || site.hosts.sh(0, "systemctl show -P NRestarts app").trim().parse::<u32>().unwrap();
+    poll_until(|| (restarts() >= 2).then_some(())).expect("systemd restarts the service");
+    expect_failure(&site.engine(&["drift", "-i", "hosts.yaml"]), "crash-looping -> started");
+}

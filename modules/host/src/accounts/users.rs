@@ -153,7 +153,7 @@ impl Accounts<'_> {
         let desired = &DesiredUser { groups: groups.transpose()?, ..desired.clone() };
         if let Some(listed) = &desired.groups {
             let current = user.as_ref().map_or(&[][..], |user| &user.groups);
-            self.host.declare_memberships(name, listed, current, desired.append);
+            self.host.declare_memberships(name, listed, current);
         }
         let Some(user) = user else { return self.create_user(name, desired) };
         let locked =

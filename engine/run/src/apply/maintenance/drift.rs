@@ -201,6 +201,10 @@ impl Run {
     ) -> Vec<WorkLeft> {
         let mut work = Vec::new();
         let is_ignored = |label: &str| ignored.iter().any(|rule| matches_label(rule, label));
+        let all_reports = drifts.iter().flat_map(|drift| &drift.reports);
+        let revoked = all_reports.flat_map(|report| &report.revoked_access);
+        let mut revocations =
+            work_left::Revocations::new(revoked.filter(|(_, access)| !is_ignored(&access.label)));
         for HostDrift { record, reports, .. } in drifts {
             work.extend(work_left::unfinished_runs(record, project, self.inventory_id()));
             let due = reports.iter().flat_map(|report| &report.due_removals).map(|resource| {
@@ -222,6 +226,7 @@ impl Run {
             }
             let declared: HashSet<_> =
                 reports.iter().flat_map(|report| &report.declared_access).collect();
+            work.extend(revocations.missed_by(record, &declared, self.inventory_id()));
             for access in reports.iter().flat_map(|report| &report.undeclared_access) {
                 let UndeclaredAccess { id, label, project, is_created } = access;
                 if is_ignored(label) || declared.contains(id) || declared.contains(&*id.whole()) {

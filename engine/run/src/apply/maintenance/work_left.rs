@@ -3,8 +3,9 @@
 use super::record::MachineRecord;
 use crate::apply::run::records::commit::is_ancestor;
 use host::ledger::Commit;
-use host::unstable::{Generation, InventoryId, RunOutcome};
+use host::unstable::{Generation, InventoryId, RevokedAccess, RunOutcome};
 use indexmap::{IndexMap, IndexSet};
+use protocol::model::resource::ResourceId;
 use serde::Serialize;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -167,4 +168,61 @@ pub(super) fn older_commits(
         ));
     }
     work
+}
+
+/// What projects have revoked on any of the checked hosts.
+pub(super) struct Revocations<'a> {
+    /// Each with its project.
+    distinct: Vec<&'a (String, RevokedAccess)>,
+    /// Whether the first commit precedes the second.
+    ancestry: HashMap<(String, String), bool>,
+}
+
+impl<'a> Revocations<'a> {
+    pub(super) fn new(all: impl Iterator<Item = &'a (String, RevokedAccess)>) -> Revocations<'a> {
+        let mut seen = HashSet::new();
+        let distinct =
+            all.filter(|(project, access)| seen.insert((project.clone(), access.id.clone())));
+        Revocations { distinct: distinct.collect(), ancestry: HashMap::new() }
+    }
+
+    /// Describes the `declared` access of a host that the revoking commit has never reached.
+    pub(super) fn missed_by(
+        &mut self,
+        record: &MachineRecord,
+        declared: &HashSet<&ResourceId>,
+        inventory: &InventoryId,
+    ) -> Vec<WorkLeft> {
+        let (runs, mut work) = (runs_by_project(record, inventory), Vec::new());
+        for (project, access) in
+            self.distinct.iter().filter(|(_, access)| declared.contains(&access.id))
+        {
+            let applies = |run: &&&Generation| {
+                is_whole_success(run)
+                    && (run.project == *project || run.playbooks.contains(project))
+            };
+            let last = runs.values().flatten().filter(applies).max_by_key(|run| run.number);
+            let Some(applied) = last.and_then(|run| run.commit.as_ref()) else { continue };
+            let RevokedAccess { label, commit, .. } = access;
+            let precedes = || {
+                applied.id != commit.id
+                    && is_ancestor(Path::new("."), &applied.id, &commit.id) == Some(true)
+            };
+            if *self
+                .ancestry
+                .entry((applied.id.clone(), commit.id.clone()))
+                .or_insert_with(precedes)
+            {
+                let message = format!(
+                    "{label} was revoked on other hosts by commit {commit}, which was not applied here"
+                );
+                let hint = "apply the playbook with `--prune`; if no play selects the host, see `engine destroy --check --limit HOST`";
+                work.push(WorkLeft {
+                    hints: vec![hint.to_owned()],
+                    ..WorkLeft::new(&record.host, WorkKind::Access, message)
+                });
+            }
+        }
+        work
+    }
 }

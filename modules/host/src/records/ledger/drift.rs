@@ -7,6 +7,7 @@ use super::model::{Deployment, Ledger, TaskStatus, TaskSummary};
 use super::owners::OtherOwners;
 use super::replay::ModuleRegistry;
 use super::required_resources::RequiredResources;
+use super::revoked::RevokedAccess;
 use super::source::{InventoryId, may_be_same_inventory};
 use crate::Host;
 use indexmap::IndexSet;
@@ -63,6 +64,10 @@ pub struct DriftReport {
     #[doc(hidden)]
     #[serde(default, with = "super::ids")]
     pub declared_access: IndexSet<ResourceId>,
+    /// The access that has been revoked, each with its project.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub revoked_access: Vec<(String, RevokedAccess)>,
     /// The names of delegated tasks, and the machines that have their records.
     #[doc(hidden)]
     #[serde(default)]
@@ -142,6 +147,11 @@ impl Ledger {
         for deployment in deployments() {
             report.declared_access.extend(deployment.declared_access().cloned());
             let is_whole = is_selected(&deployment.project);
+            let revoked =
+                deployment.revoked.iter().filter(|_| is_whole).filter_map(RevokedAccess::of);
+            report
+                .revoked_access
+                .extend(revoked.map(|access| (deployment.project.clone(), access)));
             let has_inventory =
                 deployment.tasks.iter().any(|task| task.source.inventory == scope.inventory);
             let inventory = if has_inventory { &scope.inventory[..] } else { &[] };

@@ -1,5 +1,5 @@
-//! A user's membership of a group is a resource of its own, because with `append` no task ever takes
-//! it away. Its name is `USER:GROUP`.
+//! A user's membership of a group is a resource of its own, because a task with `append` or without
+//! `groups` never takes it away. Its name is `USER:GROUP`.
 
 use super::model::MEMBERSHIP_KIND;
 use super::replay::ModuleRegistry;
@@ -19,15 +19,11 @@ impl Host {
         user: &str,
         listed: &[String],
         current: &[String],
-        appends: bool,
     ) {
         for group in listed.iter().filter(|group| !group.is_empty()) {
             let name = format!("{user}:{group}");
-            // A complete list removes memberships itself, so it only protects them from prune.
-            self.track_existence(MEMBERSHIP_KIND, &name, !appends || current.contains(group));
-            if appends {
-                self.track_declared(MEMBERSHIP_KIND, &name, false);
-            }
+            self.track_existence(MEMBERSHIP_KIND, &name, current.contains(group));
+            self.track_declared(MEMBERSHIP_KIND, &name, false);
         }
     }
 }

@@ -222,6 +222,14 @@ impl PartIndex {
     }
 }
 
+/// Returns true if two entries for one SSH key differ at most in their comments, which sshd ignores.
+pub(super) fn is_same_grant(recorded: &str, current: &str) -> bool {
+    let options_and_type =
+        |line: &str| Some(line.split_once(&Key::parse(line)?.content)?.0.to_owned());
+    let recorded = options_and_type(recorded.trim_end());
+    recorded.is_some() && current.lines().all(|line| options_and_type(line) == recorded)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,11 +3,11 @@
 use super::ids::locate_part;
 use super::membership;
 use super::model::MEMBERSHIP_KIND;
-use super::model::RemovalPolicy;
+use super::model::{RecordedContent, RemovalPolicy};
 use super::orphan::{CHANGED_REASON, unit_name};
 use super::orphan::{Orphan, Retention, resolves_to};
 use super::replay::{self, ModuleRegistry};
-use super::{compare, mount_removal, policy, removal_check};
+use super::{compare, mount_removal, parts, policy, removal_check};
 use crate::Host;
 use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::edit::crontabs::Crontab;
@@ -16,7 +16,7 @@ use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
 use protocol::model::kind::{Kind, Mechanism};
-use protocol::model::resource::ResourceId;
+use protocol::model::resource::{FilePartKind, ResourceId};
 use protocol::outcome::ModuleError;
 use protocol::unstable::name_service::Key;
 use protocol::value::{Map, Value};
@@ -288,13 +288,13 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
     if ranges.is_empty() {
         return Ok(None);
     }
-    if !orphan
-        .entry
-        .content
-        .iter()
-        .chain(&orphan.entry.restored_contents)
-        .any(|content| content.matches_text(&index.text_of(&ranges)))
-    {
+    let current = index.text_of(&ranges);
+    let is_unchanged = |content: &RecordedContent| {
+        content.matches_text(&current)
+            || *kind == FilePartKind::SshKey
+                && content.text.as_ref().is_some_and(|text| parts::is_same_grant(text, &current))
+    };
+    if !orphan.entry.content.iter().chain(&orphan.entry.restored_contents).any(is_unchanged) {
         return Ok(Some(Retention::temporary(CHANGED_REASON)));
     }
     let path = container.path().unwrap_or_default();

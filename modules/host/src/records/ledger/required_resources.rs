@@ -70,6 +70,14 @@ impl<'a> RequiredResources<'a> {
         )
     }
 
+    /// Like `of_remaining_tasks`, without the tasks that may have left the playbook.
+    pub(super) fn of_decided_tasks(deployment: &'a Deployment) -> RequiredResources<'a> {
+        let remains = |task: &&TaskRecord| {
+            !task.is_undecided && !matches!(task.status, TaskStatus::Dropped(_))
+        };
+        RequiredResources::new(deployment, deployment.tasks.iter().filter(remains))
+    }
+
     /// Returns true if these tasks need the resource `id`, which the deployment `owner` has
     /// recorded. `containers` caches the files and crontabs in which lines and blocks are looked
     /// up.

@@ -21,8 +21,9 @@ const MAX_REVOCATIONS: usize = 1000;
 /// Access that a known commit has revoked.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RevokedAccess {
+    /// Its identity.
     #[serde(with = "super::ids")]
-    id: ResourceId,
+    pub id: ResourceId,
     /// Its kind and name.
     pub label: String,
     /// The commit of the run that revoked it.
@@ -34,7 +35,12 @@ impl RevokedAccess {
     pub const HINT: &str =
         "update the checkout; to grant it on purpose, apply a saved or confirmed plan";
 
-    /// Says why a checkout without the commit must not grant it.
+    pub(super) fn of(old: &Revocation) -> Option<RevokedAccess> {
+        let label = format!("{} {}", old.entry.kind, old.entry.name);
+        Some(RevokedAccess { id: old.id.clone(), label, commit: old.commit.clone()? })
+    }
+
+    /// Describes why a checkout without the commit must not grant it.
     pub fn describe(&self) -> String {
         format!("this checkout lacks commit {}, which revoked {}", self.commit, self.label)
     }
@@ -156,11 +162,6 @@ impl Ledger {
             })
         });
         let mut seen = HashSet::new();
-        own.filter(|old| seen.insert(old.id.clone()))
-            .filter_map(|old| {
-                let label = format!("{} {}", old.entry.kind, old.entry.name);
-                Some(RevokedAccess { id: old.id.clone(), label, commit: old.commit.clone()? })
-            })
-            .collect()
+        own.filter(|old| seen.insert(old.id.clone())).filter_map(RevokedAccess::of).collect()
     }
 }

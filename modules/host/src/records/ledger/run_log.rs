@@ -269,7 +269,12 @@ impl RunLog {
         let mut required: Vec<RequiredResources<'_>> =
             ledger.deployments.iter().map(RequiredResources::of_remaining_tasks).collect();
         let (mut containers, unknown_owner) = (PartIndexCache::default(), Deployment::default());
+        // Two agents may share a ledger. Its undecided tasks must not hide their own resources.
+        let mut certainly_required: Vec<RequiredResources<'_>> =
+            ledger.deployments.iter().map(RequiredResources::of_decided_tasks).collect();
         let mut is_needed = |orphan: &Orphan| {
+            let required =
+                if orphan.is_undecided { &mut certainly_required } else { &mut required };
             required
                 .iter_mut()
                 .any(|needs| needs.requires(host, &mut containers, &unknown_owner, &orphan.id))

@@ -43,7 +43,12 @@ impl Run {
         warnings: &GroupedWarnings,
     ) -> Vec<LedgerOrphans> {
         if !self.records.ledger_usage.has_play(host) {
-            warnings.add(host, "nothing is pruned, because no play selected the host".into());
+            let hint = "if the project used to manage it, its accounts and keys remain: see `engine destroy --check --limit HOST`";
+            warnings.add_with_hints(
+                host,
+                "nothing is pruned, because no play selected the host".into(),
+                vec![hint.into()],
+            );
             return Vec::new();
         }
         let Some(mut report) = self.run_report(host) else { return Vec::new() };
