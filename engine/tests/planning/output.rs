@@ -37,7 +37,13 @@ fn shop() -> Project {
 fn stable(project: &Project, text: &str) -> String {
     let text =
         crate::support::join_comments(text).replace(&project.path("").display().to_string(), "");
-    let patterns = [(r"\d+\.\ds\b", "0.0s"), (r"\d{8}T\d{6}Z-\w+", "RUN"), (r",\s+owner \S+", "")];
+    let patterns = [
+        (r"\d+\.\ds\b", "0.0s"),
+        (r"\d{8}T\d{6}Z-\w+", "RUN"),
+        // Whether the task's location fits depends on the length of the owner's name.
+        (r"(owner \S+  # \w+) \(\S+\)", "$1"),
+        (r",\s+owner \S+", ""),
+    ];
     let replace = |text: String, (pattern, with): &(&str, &str)| {
         regex::Regex::new(pattern).unwrap().replace_all(&text, *with).into_owned()
     };
