@@ -24,3 +24,12 @@ fn a_dynamic_user_owns_a_file() {
     host.converge("- copy: {dest: /srv/targets, content: x, owner: exporter, group: exporter}");
     assert_eq!(host.sh("stat -c %U:%G /srv/targets"), "exporter:exporter");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_password_is_disabled_although_chpasswd_accepts_only_hashes() {
+    let host = HostFixture::new(&[]);
+    host.sh(r"printf '#!/bin/sh\ngrep -qF :$\n' >/usr/sbin/chpasswd");
+    host.converge("- user: {name: one, password: '!!'}\n- user: {name: two, password: '****'}");
+    assert_eq!(host.sh("getent shadow one two | cut -d: -f2"), "!!\n****");
+}

@@ -2,16 +2,26 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use tests::hosts::{Hosts, cache_dir};
 use tests::{Program, program};
 
-const TOOLS: [&str; 4] =
-    ["ansible-runner==2.4.3", "molecule==25.9.0", "pytest==8.4.2", "pytest-testinfra==10.2.2"];
+const TOOLS: [&str; 9] = [
+    "ansible==15.0.0",
+    "ansible-core==2.22.1",
+    "ansible-lint==26.11.0",
+    "ansible-runner==2.4.3",
+    "ara[server]==1.8.0",
+    "molecule==26.11.0",
+    "molecule-plugins[docker]==26.11.0",
+    "pytest==8.4.2",
+    "pytest-testinfra==10.2.2",
+];
 
 /// Returns the tools' directory, installing them on first use.
 fn tools() -> PathBuf {
-    tests::python::ensure_venv("tools-1", &TOOLS).unwrap().join("bin")
+    tests::python::ensure_ansible_venv("tools-2", &TOOLS).unwrap().join("bin")
 }
 
 /// Creates a directory with these files, and with `engine` linked under Ansible's command names.
@@ -23,17 +33,7 @@ fn workspace(files: &[(&str, &str)]) -> tempfile::TempDir {
         std::fs::write(path, text.replace("DESK", &workspace.path().display().to_string()))
             .unwrap();
     }
-    std::fs::create_dir(workspace.path().join("bin")).unwrap();
-    for name in [
-        "ansible",
-        "ansible-config",
-        "ansible-galaxy",
-        "ansible-inventory",
-        "ansible-playbook",
-        "ansible-vault",
-    ] {
-        symlink(program::binary_path("engine"), workspace.path().join("bin").join(name)).unwrap();
-    }
+    Program::engine(["links", "bin"], workspace.path(), workspace.path()).run().expect_exit(0);
     workspace
 }
 
@@ -174,4 +174,77 @@ class LookupModule(LookupBase):
         .with_env("ANSIBLE_COLLECTIONS_PATH", "vendor")
         .run()
         .expect_exit(0);
+}
+
+#[test]
+#[ignore = "needs programs from PyPI"]
+fn ansible_lint_reports_its_findings() {
+    let site = "---\n- name: Site\n  hosts: all\n  tasks:\n    - name: Ping\n      ping:\n";
+    let workspace = workspace(&[("site.yml", site)]);
+    let args = ["--offline", "--nocolor", "site.yml"];
+    let linted = run_tool(&tools(), workspace.path(), ".", "ansible-lint", &args).expect_exit(2);
+    assert!(linted.out.contains("fqcn[action-core]"), "{} {}", linted.out, linted.err);
+}
+
+#[test]
+#[ignore = "needs programs from PyPI"]
+fn ara_records_the_same_as_with_ansible() {
+    let site = "- hosts: localhost
+  gather_facts: false
+  vars: {ara_playbook_name: nightly}
+  tasks:
+    - {name: Change, command: 'true', notify: Handle, tags: [web]}
+    - {name: Fail, fail: {}, ignore_errors: true}
+    - {name: Skip, debug: {}, when: false}
+  handlers: [{name: Handle, debug: {}}]
+";
+    let query = "import sqlite3, sys
+print(*sqlite3.connect('.ara/server/ansible.sqlite').execute('select p.name, p.status, t.name, t.action, t.lineno, t.handler, t.tags, r.status, r.changed, r.ignore_errors \
+    from results r join tasks t on t.id = r.task_id join playbooks p on p.id = r.playbook_id \
+    where p.id = ? order by r.id', sys.argv[1:]), sep='\\n')";
+    let (tools, workspace) = (tools(), workspace(&[("site.yml", site)]));
+    let run = |tool: &str, args: &[&str]| {
+        run_tool(&tools, workspace.path(), ".", tool, args).expect_exit(0).out.clone()
+    };
+    let plugins = run("python", &["-m", "ara.setup.callback_plugins"]);
+    let config = format!("[defaults]\ncallback_plugins = {plugins}");
+    std::fs::write(workspace.path().join("ansible.cfg"), config).unwrap();
+    run("ansible-playbook", &["site.yml"]);
+    run(workspace.path().join("bin/ansible-playbook").to_str().unwrap(), &["site.yml"]);
+    let [theirs, ours] = ["1", "2"].map(|id| run("python", &["-c", query, id]));
+    assert_eq!((ours.lines().count(), &ours), (4, &theirs));
+}
+
+#[test]
+#[ignore = "needs test hosts and programs from PyPI"]
+fn molecule_tests_a_role_in_docker() {
+    let tools = tools();
+    // Hard links make the tools and their Python available on the host, without copying them.
+    let files = tempfile::tempdir_in(cache_dir()).unwrap();
+    let python = tools.join("python").canonicalize().unwrap();
+    let mut link = Command::new("sh");
+    // coreutils 9.1 looks up the parents relative to the working directory.
+    link.current_dir("/");
+    link.args(["-c", "chmod 755 \"$0\" && cp -al --parents \"$@\" \"$0\""]).arg(files.path());
+    link.arg(tools.parent().unwrap()).arg(python.ancestors().nth(2).unwrap());
+    assert!(link.status().unwrap().success());
+    let hosts = Hosts::start_with_files(1, &[&["docker.io"]], Some(files.path())).unwrap();
+    hosts.pipe_image_to(0, &[], "docker import - local").unwrap();
+    let mut copy = Command::new("cp");
+    copy.arg(program::binary_path("engine")).args(program::agents());
+    assert!(copy.arg(hosts.root(0).join("usr/local/bin")).status().unwrap().success());
+    let scenario = r"set -e
+engine links /opt/links
+mkdir -p roles/shop/tasks roles/shop/molecule/default && cd roles/shop
+echo '- copy: {dest: /made, content: x}' >tasks/main.yml
+cd molecule/default
+echo '{driver: {name: docker}, platforms: [{name: instance, image: local, pre_build_image: true}]}' >molecule.yml
+echo '- {hosts: all, roles: [/root/roles/shop]}' >converge.yml
+echo '- {hosts: all, tasks: [fetch: {src: /made, dest: /root/fetched, flat: true}]}' >verify.yml
+cd ../.. && molecule test >&2";
+    hosts.sh(
+        0,
+        &format!("export LC_ALL=C.UTF-8 PATH=/opt/links:{}:$PATH\n{scenario}", tools.display()),
+    );
+    assert_eq!(hosts.sh(0, "cat /root/fetched; docker ps -aq"), "x");
 }

@@ -175,6 +175,8 @@ class Group(Named):
 
 
 class Task(Named):
+    delegate_to: str | None
+
     def __init__(self, data: Event) -> None:
         role, tags = data.get('role'), data.get('details', {}).get('tags', [])
         super().__init__(
