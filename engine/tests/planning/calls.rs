@@ -199,7 +199,7 @@ fn after_a_command_a_task_restores_what_it_declares() {
 #[test]
 fn the_allowance_covers_no_unlisted_destruction() {
     for task in [
-        "{stat: {path: gone}, register: gone}\n    - {file: {path: stray, state: absent}, when: not gone.stat.exists}",
+        "{stat: {path: gone}, register: gone}\n    - file: {path: '{{ gone.stat.exists | ternary(0, \"stray\") }}', state: absent}",
         "file: {path: current, src: x, state: link, force: true}",
     ] {
         let project = disturbed_project(&format!("\n    - {task}"));
@@ -438,7 +438,7 @@ fn the_allowance_covers_tasks_that_were_skipped_on_an_expected_result() {
         ),
         (look, "command: touch out, when: not r.stat.exists", 0),
         (look, "script: create, when: is_gone, vars: {is_gone: '{{ not r.stat.exists }}'}", 0),
-        (restore, "file: {path: stray, state: absent}, when: r.changed", 5),
+        (restore, "file: {path: stray, src: x, state: link, force: true}, when: r.changed", 5),
     ] {
         let project = disturbed_project(&format!("\n    - {first}\n    - {{{second}}}"));
         project.write("in.j2", "text");

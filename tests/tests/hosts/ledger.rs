@@ -144,3 +144,21 @@ fn root_login_can_be_closed_for_an_administrator_or_on_request() {
     let output = site.engine(0, "apply --yes", &format!("{user}{sudo}{close}"));
     assert!(output.contains("set `ansible_user: admin1`") && is_closed(), "{output}");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_busy_account_does_not_keep_handlers_from_running() {
+    let site = Site::new();
+    let deploy = "
+    - {command: rm -f /srv/running, notify: Start}
+  handlers:
+    - {name: Start, command: touch /srv/running}";
+    site.engine(0, "apply --yes", &format!("\n    - user: {{name: bob}}{deploy}"));
+    site.sh("systemd-run -u job --uid bob -p Type=exec sleep 600");
+    let output = site.engine(3, PRUNE, deploy);
+    assert_eq!(output.matches("cannot remove the user bob").count(), 1, "{output}");
+    site.sh("test -e /srv/running && test -e /home/bob/.profile && systemctl stop job");
+    site.engine(2, "drift", deploy);
+    site.engine(0, PRUNE, deploy);
+    site.sh("! id bob");
+}

@@ -55,6 +55,7 @@ struct HostPruner<'a> {
     unrevoked: Vec<(String, String)>,
     /// The judgement of the orphans that no plan has approved.
     verdict: Option<decision::Verdict>,
+    is_in_play: bool,
 }
 
 /// The removals of one task, which may take several requests and are reported together.
@@ -90,6 +91,11 @@ impl Run {
             // All inventories share the implicit `localhost`, so only a run without one prunes it.
             if hosts.is_empty() {
                 hosts.extend(self.progress.counts().into_iter().map(|(host, ..)| host));
+            }
+            for host in hosts.iter().filter(|host| !self.progress.has_failed(host)) {
+                if self.pruning.with_host(host, |state| state.has_deferred_failure) {
+                    self.progress.remove_from_play(host, HostExit::Failed);
+                }
             }
             let orphans_by_host = futures::future::join_all(
                 hosts.iter().map(|host| self.find_orphans(host, &warnings)),
@@ -152,7 +158,17 @@ impl<'a> HostPruner<'a> {
         warnings: &'a GroupedWarnings,
     ) -> HostPruner<'a> {
         let (kept, unrevoked) = (IndexMap::new(), Vec::new());
-        HostPruner { run, options, host, notifications, warnings, kept, unrevoked, verdict: None }
+        HostPruner {
+            run,
+            options,
+            host,
+            notifications,
+            warnings,
+            kept,
+            unrevoked,
+            verdict: None,
+            is_in_play: false,
+        }
     }
 
     /// Returns true if the options and the host's rules let an orphan go.
@@ -290,7 +306,7 @@ impl<'a> HostPruner<'a> {
         only_revokes: &mut bool,
     ) -> bool {
         let orphans = self.orphans_to_remove(ledger, protection);
-        // A request that removes a user first stops that user's agents, so it cannot be batched.
+        // Each user has its own request, so that a busy account does not keep the others.
         let batches: Vec<&[Orphan]> = orphans
             .chunk_by(|a, b| a.task == b.task && a.user().is_none() && b.user().is_none())
             .collect();
@@ -338,7 +354,10 @@ impl<'a> HostPruner<'a> {
             can_continue = result.status != Status::Unreachable
                 && !self.run.has_deviated(self.host)
                 && (self.run.mode.is_apply() || !has_failed);
-            if has_failed && !self.run.has_deviated(self.host) {
+            if has_failed && can_continue && self.is_in_play && !*only_revokes {
+                // No handler depends on this removal, and one may have to start a stopped service.
+                self.run.pruning.with_host(self.host, |state| state.has_deferred_failure = true);
+            } else if has_failed && !self.run.has_deviated(self.host) {
                 self.run.progress.remove_from_play(
                     self.host,
                     if result.status == Status::Failed {

@@ -105,6 +105,8 @@ pub(crate) struct HostPruning {
     pub(crate) early_checks: HashSet<u32>,
     /// True once the run has declared every resource that the project has created.
     pub(crate) has_declared_everything: bool,
+    /// True if a removal has failed during a play, and the host fails once the plays have ended.
+    pub(crate) has_deferred_failure: bool,
 }
 
 impl Pruning {

@@ -210,6 +210,7 @@ fn prune_in_play<'a>(
         if finished_play == run.records.source.stage(host).map(|stage| stage.play)
             || !read(&run.fleet.inventory).hosts.contains_key(host)
             || run.progress.has_failed(host)
+            || run.pruning.with_host(host, |state| state.has_deferred_failure)
             || run.progress.exit_reason(host).is_some()
         {
             return;
@@ -297,7 +298,10 @@ async fn prune_due_orphans(run: &Run, batch: &Arc<Batch>, host: &str, outlook: &
         let flush = outlook.in_play.iter().find(|step| matches!(step.kind, StepKind::Flush(_)));
         let (notifications, warnings) =
             (&Notifications::in_play(host, batch, flush), &GroupedWarnings::default());
-        let mut pruner = HostPruner::new(run, options, host, notifications, warnings);
+        let mut pruner = HostPruner {
+            is_in_play: true,
+            ..HostPruner::new(run, options, host, notifications, warnings)
+        };
         pruner.remove_all(&ledgers).await;
         // A file that stays may break its handler, and the run would then end without saying why.
         if run.mode.is_apply() && ledgers.iter().flat_map(|ledger| &ledger.orphans).any(is_notified)
