@@ -93,6 +93,7 @@ impl RenewedSession {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "a session reads real files, not planned ones")]
 fn settings_stamp() -> u64 {
     let mut hasher = DefaultHasher::new();
     for path in SETTINGS {

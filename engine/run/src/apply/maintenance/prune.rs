@@ -276,7 +276,8 @@ impl<'a> HostPruner<'a> {
                     !names.contains(&ledger.redactor.redact_text(&orphan.change_name))
                 }) =>
                 {
-                    if !orphan.is_companion && self.may_remove(orphan, protection) {
+                    let is_left_over = !orphan.is_companion && self.may_remove(orphan, protection);
+                    if is_left_over {
                         self.record_leftover(
                             &ledger.redactor,
                             orphan,
