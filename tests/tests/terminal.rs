@@ -95,7 +95,7 @@ fn an_interactive_apply_asks_about_a_change_that_was_not_in_its_plan() {
   tasks:
     - {shell: echo precious > stray; chmod 600 site.yaml, changed_when: false}
     - {stat: {path: site.yaml, get_checksum: false}, register: site}
-    - {file: {path: stray, state: absent}, when: site.stat.mode == '0600'}
+    - file: {path: '{{ (site.stat.mode == \"0600\") | ternary(\"stray\", \"other\") }}', state: absent}
     - copy: {dest: last, content: reviewed}";
     for (answer, code, is_approved) in [("yes", 0, true), ("no", 5, false)] {
         let directory = directory_with_programs();

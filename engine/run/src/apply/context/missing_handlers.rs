@@ -20,6 +20,8 @@ pub(crate) fn warn_before_run(run: &Run, batch: &Batch, steps: &[Arc<Step>]) {
         || run.options.uses_ansible_behaviour
         || run.mode.is_offline()
         || batch.instance.batch.is_empty()
+        // A plan changes nothing, and reports the name when it reaches the task.
+        || run.mode.is_plan()
     {
         return;
     }
