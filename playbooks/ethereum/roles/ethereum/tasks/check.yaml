@@ -36,7 +36,7 @@
 - name: Show the node's status
   debug:
     msg: >-
-      {{ ethereum_client_version.json.result }}, {{ 'signer' if '--mine' in ethereum_service.status.ExecStart.split() else 'observer' }},
+      {{ inventory_hostname }}: {{ ethereum_client_version.json.result }}, {{ 'signer' if '--mine' in ethereum_service.status.ExecStart.split() else 'observer' }},
       peers {{ ethereum_connected.json.result | int(base=16) }}, height {{ ethereum_newest.json.result | int(base=16) }}
 
 - name: Wait until every node is three blocks past the newest block

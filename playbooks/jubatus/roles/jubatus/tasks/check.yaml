@@ -29,7 +29,7 @@
 - name: Show the node's status
   debug:
     msg: >-
-      {{ jubatus_version.stdout.split() | first }}, {{ jubatus_type }} {{ jubatus_name }},
+      {{ inventory_hostname }}: {{ jubatus_version.stdout.split() | first }}, {{ jubatus_type }} {{ jubatus_name }},
       peers {{ jubatus_active | reject('match', jubatus_own_pattern) | list | length }},
       servers with the model {{ jubatus_active | select('match', jubatus_own_pattern) | list | length }}
   when: jubatus_state != 'absent'

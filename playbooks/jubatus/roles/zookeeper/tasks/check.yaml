@@ -7,7 +7,7 @@
 - name: Show the server's status
   debug:
     msg: >-
-      ZooKeeper {{ zookeeper_said.json.version.split('-') | first }}, {{ zookeeper_said.json.server_stats.server_state }},
+      {{ inventory_hostname }}: ZooKeeper {{ zookeeper_said.json.version.split('-') | first }}, {{ zookeeper_said.json.server_stats.server_state }},
       clients {{ zookeeper_said.json.server_stats.num_alive_client_connections }},
       transaction 0x{{ '%x' | format(zookeeper_said.json.server_stats.last_processed_zxid) }}
 

@@ -67,7 +67,7 @@
 - name: Show the node's status
   debug:
     msg: >-
-      {{ quorum_reported.admin_nodeInfo.name }}, {{ quorum_reported.raft_role }},
+      {{ inventory_hostname }}: {{ quorum_reported.admin_nodeInfo.name }}, {{ quorum_reported.raft_role }},
       peers {{ quorum_reported.net_peerCount | int(base=16) }}, height {{ quorum_newest.json.result | int(base=16) }}
   vars:
     quorum_reported: "{{ dict(quorum_report.results | map(attribute='item') | zip(quorum_report.results | map(attribute='json.result'))) }}"
