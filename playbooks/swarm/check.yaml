@@ -15,6 +15,7 @@
     - name: Show the node's status
       debug:
         msg: >-
+          {{ inventory_hostname }}:
           Docker {{ docker.ServerVersion }}, {{ 'manager, peers ' ~ (docker.Swarm.Nodes - 1) if docker.Swarm.ControlAvailable else 'worker' }}
           {%- for server in postgres_report.query_result | default([]) -%}
           ; PostgreSQL {{ server.version }}, {{ server.role }}, WAL position {{ server.lsn }}
