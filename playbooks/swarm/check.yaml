@@ -12,9 +12,9 @@
       when: cluster_state | default('present') == 'present'
 
     # Only a manager can count the swarm's nodes.
-    - name: Show the node's status
-      debug:
-        msg: >-
+    - name: Describe the node
+      set_fact:
+        swarm_summary: >-
           {{ inventory_hostname }}:
           Docker {{ docker.ServerVersion }}, {{ 'manager, peers ' ~ (docker.Swarm.Nodes - 1) if docker.Swarm.ControlAvailable else 'worker' }}
           {%- for server in postgres_report.query_result | default([]) -%}
@@ -23,3 +23,11 @@
       vars:
         docker: "{{ swarm_daemon.host_info }}"
       when: cluster_state | default('present') == 'present'
+
+    - name: Show the nodes
+      debug:
+        msg: |-
+          {% for node in ansible_play_hosts | map('extract', hostvars) | selectattr('swarm_summary', 'defined') %}
+          {{ node.swarm_summary }}
+          {% endfor %}
+      run_once: true

@@ -33,11 +33,19 @@
     name: ethereum
   register: ethereum_service
 
-- name: Show the node's status
-  debug:
-    msg: >-
+- name: Describe the node
+  set_fact:
+    ethereum_summary: >-
       {{ inventory_hostname }}: {{ ethereum_client_version.json.result }}, {{ 'signer' if '--mine' in ethereum_service.status.ExecStart.split() else 'observer' }},
       peers {{ ethereum_connected.json.result | int(base=16) }}, height {{ ethereum_newest.json.result | int(base=16) }}
+
+- name: Show the nodes
+  debug:
+    msg: |-
+      {% for node in ansible_play_hosts | map('extract', hostvars) | selectattr('ethereum_summary', 'defined') %}
+      {{ node.ethereum_summary }}
+      {% endfor %}
+  run_once: true
 
 - name: Wait until every node is three blocks past the newest block
   uri:

@@ -26,10 +26,18 @@
   changed_when: false
   when: jubatus_state != 'absent'
 
-- name: Show the node's status
-  debug:
-    msg: >-
+- name: Describe the node
+  set_fact:
+    jubatus_summary: >-
       {{ inventory_hostname }}: {{ jubatus_version.stdout.split() | first }}, {{ jubatus_type }} {{ jubatus_name }},
       peers {{ jubatus_active | reject('match', jubatus_own_pattern) | list | length }},
       servers with the model {{ jubatus_active | select('match', jubatus_own_pattern) | list | length }}
   when: jubatus_state != 'absent'
+
+- name: Show the nodes
+  debug:
+    msg: |-
+      {% for node in ansible_play_hosts | map('extract', hostvars) | selectattr('jubatus_summary', 'defined') %}
+      {{ node.jubatus_summary }}
+      {% endfor %}
+  run_once: true

@@ -4,12 +4,20 @@
 - name: Check that there is a leader
   include_tasks: elected.yaml
 
-- name: Show the server's status
-  debug:
-    msg: >-
+- name: Describe the server
+  set_fact:
+    zookeeper_summary: >-
       {{ inventory_hostname }}: ZooKeeper {{ zookeeper_said.json.version.split('-') | first }}, {{ zookeeper_said.json.server_stats.server_state }},
       clients {{ zookeeper_said.json.server_stats.num_alive_client_connections }},
       transaction 0x{{ '%x' | format(zookeeper_said.json.server_stats.last_processed_zxid) }}
+
+- name: Show the servers
+  debug:
+    msg: |-
+      {% for node in ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_summary', 'defined') %}
+      {{ node.zookeeper_summary }}
+      {% endfor %}
+  run_once: true
 
 - name: Write a test znode through one server
   znode:

@@ -64,13 +64,21 @@
   register: quorum_report
   changed_when: false
 
-- name: Show the node's status
-  debug:
-    msg: >-
+- name: Describe the node
+  set_fact:
+    quorum_summary: >-
       {{ inventory_hostname }}: {{ quorum_reported.admin_nodeInfo.name }}, {{ quorum_reported.raft_role }},
       peers {{ quorum_reported.net_peerCount | int(base=16) }}, height {{ quorum_newest.json.result | int(base=16) }}
   vars:
     quorum_reported: "{{ dict(quorum_report.results | map(attribute='item') | zip(quorum_report.results | map(attribute='json.result'))) }}"
+
+- name: Show the nodes
+  debug:
+    msg: |-
+      {% for node in ansible_play_hosts | map('extract', hostvars) | selectattr('quorum_summary', 'defined') %}
+      {{ node.quorum_summary }}
+      {% endfor %}
+  run_once: true
 
 - name: Read the block that all nodes have
   uri:
