@@ -1,5 +1,6 @@
 //! Computes digests, selecting the algorithm by the name used in tasks.
 
+use data_encoding::HEXLOWER;
 use sha2::Digest;
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -17,7 +18,7 @@ pub const CONTENT_ALGORITHM: &str = "blake3";
 
 /// Returns the hex BLAKE3 hash that identifies `bytes` as content.
 pub fn content_hash(bytes: &[u8]) -> String {
-    blake3::hash(bytes).to_hex().to_string()
+    HEXLOWER.encode(blake3::hash(bytes).as_bytes())
 }
 
 /// Computes the content hash incrementally.
@@ -27,7 +28,7 @@ pub struct ContentHasher(blake3::Hasher);
 impl ContentHasher {
     /// Returns the BLAKE3 hash, in hex, of everything written so far.
     pub fn hex_digest(&self) -> String {
-        self.0.finalize().to_hex().to_string()
+        HEXLOWER.encode(self.0.finalize().as_bytes())
     }
 }
 
@@ -114,7 +115,7 @@ trait IncrementalHasher: io::Write + Send {
 
 impl<D: Digest + io::Write + Send> IncrementalHasher for D {
     fn finish_hex(self: Box<Self>) -> String {
-        self.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&self.finalize())
     }
 }
 
@@ -141,7 +142,7 @@ impl io::Write for Sha256Hasher {
 
 impl IncrementalHasher for Sha256Hasher {
     fn finish_hex(self: Box<Self>) -> String {
-        self.0.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(self.0.finish().as_ref())
     }
 }
 

@@ -4,6 +4,7 @@ pub mod assumptions;
 pub mod creators;
 pub(crate) mod footprint;
 pub(crate) mod influence;
+mod key_order;
 pub(crate) mod package_contents;
 pub(crate) mod path_serialization;
 mod reads;

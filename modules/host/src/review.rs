@@ -10,19 +10,17 @@
 //! recorded anything is stopped and dry-run: it runs as a plan, the changes of that plan are
 //! checked, and then it runs again.
 
+mod fingerprints;
 pub(crate) mod job;
 
 use crate::{Host, protection};
-use hmac::{Hmac, Mac};
-use protocol::change::{Action, Change, Field};
+use fingerprints::FingerprintCache;
+use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
-use protocol::model::planned::{Attribute, Certainty, Fingerprint, PlannedValue, ResourceChange};
-use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::protection::Protection;
 use protocol::value::Value;
 use protocol::wire::Permission;
-use sha2::Sha256;
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 
@@ -34,18 +32,14 @@ pub const UNPREDICTABLE_TASK: &str = Kind::Task.name();
 
 /// Returns the truncated HMAC-SHA256 of a value, in hex.
 pub fn fingerprint(key: &str, value: &Value) -> String {
-    // HMAC accepts keys of any length.
-    let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key.as_bytes()) else { return String::new() };
-    mac.update(value.reveal_deep().to_json().to_string().as_bytes());
-    let mut truncated = [0; FINGERPRINT_BYTES];
-    truncated.copy_from_slice(&mac.finalize().into_bytes()[..FINGERPRINT_BYTES]);
-    format!("{:032x}", u128::from_be_bytes(truncated))
+    fingerprints::fingerprint_of_text(key, &fingerprints::canonical_text(value))
 }
 
 /// The state of a module run that may make only the changes in a reviewed plan.
 pub(crate) struct ReviewRestriction {
     request_id: u64,
     permission: Permission,
+    fingerprints: FingerprintCache,
     protection: Protection,
     stage: ApprovalStage,
     /// Why a change was refused, if it would have destroyed a protected resource.
@@ -95,7 +89,7 @@ impl ReviewRestriction {
     /// Returns true if a change needs no decision from the controller: the permission covers it, or
     /// the controller has already approved it.
     fn permits(&self, change: &Change) -> bool {
-        is_permitted(&self.permission, change)
+        is_permitted(&self.permission, &self.fingerprints, change)
             || digest(change).is_some_and(|digest| self.approved.contains(&digest))
     }
 
@@ -113,31 +107,13 @@ impl ReviewRestriction {
     }
 }
 
-fn is_permitted(permission: &Permission, change: &Change) -> bool {
+fn is_permitted(permission: &Permission, fingerprints: &FingerprintCache, change: &Change) -> bool {
     match permission {
         Permission::Any => true,
         Permission::ReadOnly => false,
         Permission::Reviewed { key, permit } => {
-            !permit.is_empty() && permit.permits(&with_fingerprints(change, key))
+            !permit.is_empty() && permit.permits(&fingerprints.with_fingerprints(change, key))
         }
-    }
-}
-
-/// Converts a change that is about to be made to the form in which it is compared with the plan.
-fn with_fingerprints(change: &Change, key: &str) -> ResourceChange {
-    let value = |value: &Value| PlannedValue::Known {
-        value: value.clone(),
-        fingerprint: Some(Fingerprint { exact: fingerprint(key, value), portable: None }),
-    };
-    let attribute = |field: &Field| Attribute {
-        name: field.name.clone(),
-        before: value(&field.before),
-        after: value(&field.after),
-        diff: None,
-    };
-    ResourceChange {
-        attributes: change.fields.iter().map(attribute).collect(),
-        ..ResourceChange::new(change.action, ResourceId::of_change(change), Certainty::Observed)
     }
 }
 
@@ -158,6 +134,7 @@ impl Host {
         self.restriction = is_restricted.then(|| ReviewRestriction {
             request_id,
             permission,
+            fingerprints: FingerprintCache::default(),
             protection,
             stage: ApprovalStage::Unchecked,
             protection_failure: None,

@@ -5,10 +5,10 @@
 //! templates and lookups.
 
 use formats::digest;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::{fs, io};
 
 #[doc(hidden)]
@@ -17,7 +17,8 @@ pub use crate::compat::files_inputs::*;
 /// Content digests, keyed by path.
 pub type Inputs = BTreeMap<PathBuf, String>;
 
-static INPUTS: Mutex<Inputs> = Mutex::new(BTreeMap::new());
+/// Unsorted, because comparing paths would take longer than hashing a small file.
+static INPUTS: LazyLock<Mutex<HashMap<PathBuf, String>>> = LazyLock::new(Mutex::default);
 
 /// Maximum size in bytes of a file that is read into memory: a playbook, variables file, template
 /// or lookup source. Files that are only copied to hosts may be larger.
@@ -59,9 +60,11 @@ pub fn record_digest(path: &Path, digest: String) {
 /// reread.
 pub fn recorded_digests() -> Inputs {
     let read = INPUTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let regular_files = read.iter().filter(|(path, _)| path.is_file());
+    // Two spellings of one path must always give the same result.
+    let regular_files: BTreeMap<_, _> = read.iter().filter(|(path, _)| path.is_file()).collect();
     // Prefer relative paths, because the plan may be applied in another checkout.
     regular_files
+        .into_iter()
         .map(|(path, digest)| (super::checkout::relative_path(path), digest.clone()))
         .collect()
 }

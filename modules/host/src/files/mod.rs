@@ -35,6 +35,7 @@ pub use content::stamp::FileStamp;
 use std::path::PathBuf;
 pub use syncing::{sync_directories, sync_new_files};
 pub(crate) use system::open as open_for_reading;
+pub(crate) use traversal::HashedContent;
 
 /// Provides access to a host's files.
 pub struct Files<'a> {

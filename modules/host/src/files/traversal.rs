@@ -6,6 +6,7 @@
 
 use super::{Files, display_path, system};
 use crate::Host;
+use formats::digest;
 use protocol::change::Change;
 use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
@@ -43,7 +44,20 @@ struct ResolvedDirectory {
 struct RecentPath {
     resolved: PathBuf,
     metadata: Option<Metadata>,
-    content: Option<Vec<u8>>,
+    content: Option<HashedContent>,
+}
+
+/// A small file's content and its content hash.
+#[derive(Clone)]
+pub(crate) struct HashedContent {
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) hash: String,
+}
+
+impl HashedContent {
+    pub(crate) fn new(bytes: Vec<u8>) -> HashedContent {
+        HashedContent { hash: digest::content_hash(&bytes), bytes }
+    }
 }
 
 impl Host {
@@ -193,13 +207,14 @@ impl Files<'_> {
 
     /// Returns the real content of a small file that the traversal has just examined. Returns `None`
     /// for any other path, and on an error, which an ordinary read then reports.
-    pub(crate) fn recent_content(&self, resolved: &Path) -> Option<Vec<u8>> {
+    pub(crate) fn recent_content(&self, resolved: &Path) -> Option<HashedContent> {
         let mut recent = self.traversal()?.recent_paths.borrow_mut();
         let found =
             recent.iter_mut().find(|other| other.resolved.as_os_str() == resolved.as_os_str())?;
         let size = found.metadata.as_ref().filter(|metadata| metadata.is_file())?.len();
         if found.content.is_none() && size <= MAX_SHARED_CONTENT_BYTES {
-            found.content = system::read_with_size(&system::open(resolved).ok()?, size);
+            found.content =
+                system::read_with_size(&system::open(resolved).ok()?, size).map(HashedContent::new);
         }
         found.content.clone()
     }

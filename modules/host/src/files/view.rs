@@ -184,7 +184,7 @@ impl Files<'_> {
             || self.planned_node_kind(resolved).is_none()
                 && self.known_partial_content(resolved)?.is_none();
         match is_as_on_disk.then(|| self.recent_content(resolved)).flatten() {
-            Some(content) => Ok(Some(digest::content_hash(&content))),
+            Some(content) => Ok(Some(content.hash)),
             None => self.digest(resolved, digest::CONTENT_ALGORITHM),
         }
     }

@@ -1,6 +1,7 @@
 //! Sorted collections whose clones share their entries. A plan clones its overlay before most tasks,
 //! so copying every entry would make its time quadratic in the number of tasks.
 
+use super::key_order::MapKey;
 use std::borrow::Borrow;
 use std::ops::RangeFrom;
 use std::sync::Arc;
@@ -30,7 +31,7 @@ impl<K, V> Default for SharedMap<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
+impl<K: MapKey + Clone, V: Clone> SharedMap<K, V> {
     pub(crate) fn len(&self) -> usize {
         self.len
     }
@@ -40,14 +41,14 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     }
 
     /// Returns the position of a key, or as an error the position at which to insert it.
-    fn search<Q: Ord + ?Sized>(&self, key: &Q) -> Result<Position, Position>
+    fn search<Q: MapKey + ?Sized>(&self, key: &Q) -> Result<Position, Position>
     where
         K: Borrow<Q>,
     {
         let Some(later) = self.chunks.get(1..) else {
             return Err(Position { chunk: 0, offset: 0 });
         };
-        let compare = |entry: &(K, V)| Q::cmp(entry.0.borrow(), key);
+        let compare = |entry: &(K, V)| Q::compare(entry.0.borrow(), key);
         let chunk = later.partition_point(|entries| compare(&entries[0]).is_le());
         let position = |offset| Position { chunk, offset };
         self.chunks[chunk].binary_search_by(compare).map(position).map_err(position)
@@ -57,21 +58,21 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         Arc::make_mut(&mut Arc::make_mut(&mut self.chunks)[index])
     }
 
-    pub(crate) fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
+    pub(crate) fn contains_key<Q: MapKey + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
     {
         self.search(key).is_ok()
     }
 
-    pub(crate) fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    pub(crate) fn get<Q: MapKey + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
     {
         self.search(key).ok().map(|at| &self.chunks[at.chunk][at.offset].1)
     }
 
-    pub(crate) fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
+    pub(crate) fn get_mut<Q: MapKey + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
@@ -106,7 +107,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         }
     }
 
-    pub(crate) fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    pub(crate) fn remove<Q: MapKey + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
@@ -152,12 +153,12 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SharedSet<K>(pub(super) SharedMap<K, ()>);
 
-impl<K: Ord + Clone> SharedSet<K> {
+impl<K: MapKey + Clone> SharedSet<K> {
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(crate) fn contains<Q: Ord + ?Sized>(&self, key: &Q) -> bool
+    pub(crate) fn contains<Q: MapKey + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
     {
@@ -194,7 +195,7 @@ mod tests {
         let (mut snapshots, mut random) = (Vec::new(), 1_u32);
         for round in 0..6000 {
             random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-            let key = (random >> 16) % 700;
+            let key = (random >> 16) as usize % 700;
             match round % 5 {
                 0 => assert_eq!(map.remove(&key), model.remove(&key)),
                 1 => map
@@ -219,7 +220,7 @@ mod tests {
     #[test]
     fn a_write_to_a_clone_copies_one_chunk() {
         let (mut map, value) = (SharedMap::default(), Arc::new(()));
-        map.extend((0..1000).map(|key| (key, value.clone())));
+        map.extend((0..1000_usize).map(|key| (key, value.clone())));
         let mut clone = map.clone();
         clone.remove(&500);
         assert!(Arc::strong_count(&value) <= map.len() + CHUNK_CAPACITY);

@@ -3,6 +3,7 @@
 //! The agent checks a job's changes by a dry run before it starts the job. Package lists may change
 //! after that, so the job checks its package changes again.
 
+use super::fingerprints::FingerprintCache;
 use super::{digest, is_permitted};
 use crate::Host;
 use protocol::change::Change;
@@ -21,7 +22,7 @@ pub(crate) struct JobPermit {
 
 impl JobPermit {
     pub(crate) fn permits(&self, change: &Change) -> bool {
-        is_permitted(&self.permission, change)
+        is_permitted(&self.permission, &FingerprintCache::default(), change)
             || digest(change).is_some_and(|digest| self.approved.contains(digest.as_bytes()))
     }
 }
@@ -52,7 +53,7 @@ impl Host {
 
 #[cfg(test)]
 mod tests {
-    use super::super::with_fingerprints;
+    use super::FingerprintCache;
     use crate::test_support::TestHost;
     use protocol::change::{Action, Change};
     use protocol::messages::encode;
@@ -67,7 +68,8 @@ mod tests {
     #[test]
     fn a_job_may_make_only_the_reviewed_and_approved_changes() {
         let (mut agent, mut job) = (TestHost::new(), TestHost::new());
-        let permit = TaskPermit::new([with_fingerprints(&install("tool", "1"), "key")]);
+        let reviewed = FingerprintCache::default().with_fingerprints(&install("tool", "1"), "key");
+        let permit = TaskPermit::new([reviewed]);
         agent.host.restrict(1, Permission::Reviewed { key: "key".into(), permit }, <_>::default());
         let approved = &mut agent.host.restriction.as_mut().unwrap().approved;
         approved.extend(super::digest(&install("extra", "3")));

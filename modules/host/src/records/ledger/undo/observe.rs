@@ -6,11 +6,10 @@ use super::xattr_fields;
 use crate::calls::io_error_message;
 use crate::files::edit::crontabs::Crontab;
 use crate::files::metadata::xattrs_to_record;
-use crate::files::{FileKind, encoding};
+use crate::files::{FileKind, HashedContent, encoding};
 use crate::records::ledger::encoding::size_and_mtime;
 use crate::records::ledger::encoding::to_path;
 use crate::{Command, Host};
-use formats::digest;
 use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::io::Read;
@@ -44,9 +43,9 @@ impl Observation {
         Observation { state: Some(fields), content: None }
     }
 
-    fn with_content(mut fields: Fields, content: Vec<u8>) -> Observation {
-        fields.insert(CONTENT_FIELD.to_owned(), digest::content_hash(&content));
-        Observation { state: Some(fields), content: Some(content) }
+    fn with_content(mut fields: Fields, content: HashedContent) -> Observation {
+        fields.insert(CONTENT_FIELD.to_owned(), content.hash);
+        Observation { state: Some(fields), content: Some(content.bytes) }
     }
 }
 
@@ -95,7 +94,7 @@ fn text_observation(text: &str) -> Observation {
     if text.is_empty() {
         return Observation::default();
     }
-    Observation::with_content(Fields::new(), encoding::to_raw_bytes(text))
+    Observation::with_content(Fields::new(), HashedContent::new(encoding::to_raw_bytes(text)))
 }
 
 fn optional_number(number: Option<impl ToString>) -> String {
@@ -134,7 +133,11 @@ fn observe_path(
     if !options.content || stat.kind != FileKind::File {
         return Ok(Observation::of(state));
     }
-    match host.files().recent_content(resolved).or_else(|| read_small_file(resolved, stat.size)) {
+    match host
+        .files()
+        .recent_content(resolved)
+        .or_else(|| read_small_file(resolved, stat.size).map(HashedContent::new))
+    {
         Some(content) => Ok(Observation::with_content(state, content)),
         None => {
             state.insert(CONTENT_FIELD.into(), size_and_mtime(resolved).unwrap_or_default());
@@ -177,7 +180,8 @@ fn observe_user(host: &mut Host, name: &str) -> Result<Observation, ModuleError>
         ("inactive_days", optional_number(shadow.inactive)),
         ("expires", optional_number(shadow.expires)),
     ]));
-    Ok(Observation::with_content(state, shadow.hash.trim_start_matches('!').as_bytes().to_vec()))
+    let password = shadow.hash.trim_start_matches('!').as_bytes().to_vec();
+    Ok(Observation::with_content(state, HashedContent::new(password)))
 }
 
 fn observe_parameter(name: &str) -> Result<Observation, ModuleError> {

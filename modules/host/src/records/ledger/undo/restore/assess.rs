@@ -343,7 +343,10 @@ impl<'a> Assessor<'a, '_> {
         if !has_kind(current, Kind::File) || !is_small || original_of_backup(path).is_some() {
             return;
         }
-        let content = files.recent_content(path).or_else(|| std::fs::read(path).ok());
+        let content = files
+            .recent_content(path)
+            .map(|content| content.bytes)
+            .or_else(|| std::fs::read(path).ok());
         let Some(Ok(text)) = content.map(String::from_utf8) else { return };
         item.references = self.new_paths.named_in(&text, path).into_iter().cloned().collect();
         if !item.is_removal
