@@ -11,14 +11,45 @@ pub const REDACTED: &str = "(sensitive)";
 const MIN_SECRET_BYTES: usize = 4;
 /// Shorter lines of a multi-line secret are not searched for individually.
 const MIN_LINE_BYTES: usize = 8;
+/// Modules and programs change the letter case of some values. Shorter secrets match only in their
+/// own case, because they could be ordinary words in another.
+const MIN_CASELESS_BYTES: usize = 8;
 
 /// A set of secrets, including the escaped forms in which messages may quote them.
 #[derive(Debug, Default)]
 pub struct Redaction {
-    secrets: Vec<String>,
+    secrets: Vec<Secret>,
+}
+
+#[derive(Debug)]
+struct Secret {
+    text: String,
+    /// The text in ASCII lower case, if the secret matches in any case.
+    lowercase: Option<String>,
+}
+
+impl Secret {
+    fn new(text: String) -> Secret {
+        let lowercase = (text.len() >= MIN_CASELESS_BYTES).then(|| text.to_ascii_lowercase());
+        Secret { text, lowercase }
+    }
+
+    /// Returns the byte offsets of this secret in a text, given that text in ASCII lower case too.
+    fn offsets<'a>(&'a self, text: &'a str, lowercase: &'a str) -> impl Iterator<Item = usize> {
+        let (text, secret) =
+            self.lowercase.as_deref().map_or((text, &*self.text), |secret| (lowercase, secret));
+        text.match_indices(secret).map(|(offset, _)| offset)
+    }
 }
 
 impl Redaction {
+    fn new(mut secrets: Vec<String>) -> Redaction {
+        // Longest first, so that a secret that contains another is redacted completely.
+        secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        secrets.dedup();
+        Redaction { secrets: secrets.into_iter().map(Secret::new).collect() }
+    }
+
     /// Collects the secrets in these values, their longer lines, the decrypted strings that they
     /// contain, and the secrets that playbooks have registered.
     pub fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redaction {
@@ -31,7 +62,7 @@ impl Redaction {
         secrets.extend(parts);
         secrets.extend(vault.registered_secrets().iter().map(ToString::to_string));
         if secrets.is_empty() {
-            return Redaction { secrets };
+            return Redaction::default();
         }
         let lines: Vec<String> = secrets
             .iter()
@@ -43,10 +74,7 @@ impl Redaction {
         secrets.extend(lines);
         let quoted: Vec<String> = secrets.iter().flat_map(|text| escaped_forms(text)).collect();
         secrets.extend(quoted);
-        // Longest first, so that a secret that contains another is redacted completely.
-        secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        secrets.dedup();
-        Redaction { secrets }
+        Redaction::new(secrets)
     }
 
     /// Returns this redaction plus the secrets in `additional` that have at least `MIN_LINE_BYTES`
@@ -61,22 +89,18 @@ impl Redaction {
     }
 
     fn with_secrets(&self, additional: &Redaction, min_bytes: usize) -> Option<Redaction> {
-        let new: Vec<&String> = additional
-            .secrets
-            .iter()
-            .filter(|text| text.len() >= min_bytes && !self.secrets.contains(text))
-            .collect();
+        let is_new = |text: &&str| self.secrets().all(|known| known != *text);
+        let new: Vec<&str> =
+            additional.secrets().filter(|text| text.len() >= min_bytes).filter(is_new).collect();
         if new.is_empty() {
             return None;
         }
-        let mut secrets: Vec<String> = self.secrets.iter().chain(new).cloned().collect();
-        secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        Some(Redaction { secrets })
+        Some(Redaction::new(self.secrets().chain(new).map(str::to_owned).collect()))
     }
 
     /// Returns the secrets, longest first.
     pub fn secrets(&self) -> impl Iterator<Item = &str> {
-        self.secrets.iter().map(String::as_str)
+        self.secrets.iter().map(|secret| secret.text.as_str())
     }
 
     /// Returns true if there is nothing to redact.
@@ -86,18 +110,33 @@ impl Redaction {
 
     /// Returns true if a string contains a secret.
     pub fn contains_secret(&self, text: &str) -> bool {
-        self.secrets.iter().any(|t| {
-            if t.len() < MIN_SECRET_BYTES { t.as_str() == text } else { text.contains(t.as_str()) }
+        if self.is_empty() {
+            return false;
+        }
+        let lowercase = text.to_ascii_lowercase();
+        self.secrets.iter().any(|secret| match &secret.lowercase {
+            Some(secret) => lowercase.contains(secret),
+            None if secret.text.len() < MIN_SECRET_BYTES => secret.text == text,
+            None => text.contains(&secret.text),
         })
     }
 
     /// Replaces each secret in a string with `REDACTED`, except those shorter than
     /// `MIN_SECRET_BYTES`.
     pub fn redact(&self, text: &str) -> String {
-        self.secrets
-            .iter()
-            .filter(|t| t.len() >= MIN_SECRET_BYTES)
-            .fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
+        let (mut text, mut lowercase) = (text.to_owned(), text.to_ascii_lowercase());
+        for secret in self.secrets.iter().filter(|secret| secret.text.len() >= MIN_SECRET_BYTES) {
+            let (mut redacted, mut end) = (String::new(), 0);
+            for offset in secret.offsets(&text, &lowercase) {
+                redacted.extend([&text[end..offset], REDACTED]);
+                end = offset + secret.text.len();
+            }
+            if end > 0 {
+                text = redacted + &text[end..];
+                lowercase = text.to_ascii_lowercase();
+            }
+        }
+        text
     }
 
     /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
@@ -164,6 +203,19 @@ mod tests {
         assert!(redaction.contains_secret("abc") && !redaction.contains_secret("abcd"));
         assert_eq!(redaction.redact("abc"), "abc");
         assert!(Redaction::of([&Value::str("plain")], &Vault::default()).is_empty());
+    }
+
+    #[test]
+    fn long_secrets_are_redacted_in_any_letter_case() {
+        let secrets = ["Hunter2-é-x", "Admin"].map(|text| Value::str(text).into_secret());
+        let redaction = Redaction::of(&secrets, &Vault::default());
+        assert!(
+            redaction.contains_secret("CAP_HUNTER2-é-X") && !redaction.contains_secret("admin")
+        );
+        assert_eq!(
+            redaction.redact("Ä hunter2-é-xHUNTER2-é-X, Admin and ADMIN"),
+            "Ä (sensitive)(sensitive), (sensitive) and ADMIN"
+        );
     }
 
     #[test]
