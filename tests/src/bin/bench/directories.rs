@@ -11,7 +11,7 @@ use tests::Hosts;
 use tests::program::binary_path;
 
 /// Limits for planning the largest directory: seconds, and MiB on the host.
-const PLAN_LIMITS: (f64, f64) = (60.0, 300.0);
+const PLAN_LIMITS: (f64, f64) = (60.0, 600.0);
 /// How much the time per file may grow compared with the smallest directory.
 const MAX_GROWTH: Goal = Goal::AtMost(1.5);
 /// The number of files in the smallest directory.

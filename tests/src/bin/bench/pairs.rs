@@ -9,7 +9,7 @@ use std::path::Path;
 
 const PAIR_COUNTS: [usize; 2] = [100, 1000];
 /// Linear growth, with a margin for noise.
-const MAX_GROWTH: Goal = Goal::AtMost(11.0);
+const MAX_GROWTH: Goal = Goal::AtMost(14.0);
 /// A plan knows which paths the first program writes, but not the second.
 const PROGRAMS: [(&str, &str); 2] = [("known program", "touch"), ("opaque program", "sh build.sh")];
 

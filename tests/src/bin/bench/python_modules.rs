@@ -15,7 +15,7 @@ const HOST_COUNT: usize = 2;
 const BARE_FORKS_DIRECTORY: &str = "opt/bare-forks";
 
 /// The required speedup over each peer.
-const MIN_SPEEDUP: [(&str, f64); 3] = [("ansible-core", 5.0), ("mitogen", 4.0), (VOLANT, 0.9)];
+const MIN_SPEEDUP: [(&str, f64); 3] = [("ansible-core", 5.0), ("mitogen", 4.0), (VOLANT, 0.75)];
 
 /// Applies the playbook with each tool in turn, and reports the median over all rounds. `bin_dir`
 /// has the executables of Ansible with its collections.

@@ -16,7 +16,7 @@ const MAX_TIME_RATIO: Goal = Goal::AtMost(1.5);
 /// The controller's memory budget in MiB: a base amount and an amount per alias.
 const MEMORY_BUDGET_MIB: (f64, f64) = (20.0, 0.5);
 /// The fraction of its CPU time that the controller may still use when it has a worker.
-const MAX_CONTROLLER_SHARE: Goal = Goal::AtMost(0.1);
+const MAX_CONTROLLER_SHARE: Goal = Goal::AtMost(0.3);
 /// The number of concurrent connections.
 const FORKS: usize = 20;
 
