@@ -349,11 +349,11 @@ apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourcep
 
 #[test]
 #[ignore = "needs test hosts"]
-fn host_with_a_package_provides_its_file_list_to_a_new_host() {
-    let hosts = Hosts::for_test(2, &[]);
+fn an_unread_package_of_an_unnamed_repository_may_install_files_anywhere() {
+    let hosts = Hosts::for_test(1, &[]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    (0..2).for_each(|host| drop(hosts.sh(host, UNNAMED_REPOSITORY)));
+    hosts.sh(0, UNNAMED_REPOSITORY);
     let copy = |dest: &str| json!({"copy": {"dest": dest, "content": "2\n"}});
     let tasks =
         json!([{"apt": {"name": "tool"}}, copy("/etc/elsewhere/settings"), copy("/srv/own")]);
@@ -372,19 +372,15 @@ fn host_with_a_package_provides_its_file_list_to_a_new_host() {
         let plan: Value = serde_json::from_str(&plan.expect_exit(0).out).unwrap();
         let tasks = plan["plays"][0]["tasks"].as_array().unwrap().clone();
         let new = tasks.iter().flat_map(|task| {
-            task["hosts"]["node-1"]["changes"].as_array().cloned().unwrap_or_default()
+            task["hosts"]["node-0"]["changes"].as_array().cloned().unwrap_or_default()
         });
         new.filter(|change| change["brought_by"] == "the package tool")
             .map(|change| change["name"].clone())
             .collect::<Vec<_>>()
     };
-    assert_eq!(
-        possible_package_files(),
-        ["/etc/elsewhere/settings", "/srv/own"],
-        "the package is unknown"
-    );
+    assert_eq!(possible_package_files(), ["/etc/elsewhere/settings", "/srv/own"]);
     hosts.sh(0, "apt-get -qq -y install tool >/dev/null");
-    assert_eq!(possible_package_files(), ["/etc/elsewhere/settings"]);
+    assert_eq!(possible_package_files(), [""; 0]);
 }
 
 /// The tools for building and installing RPM packages.

@@ -87,15 +87,23 @@ fn an_observing_plan_reads_the_debs_that_it_installs() {
     ];
     assert_shows(&plan(&site, &tasks, &[]), &[], &["-port 1", "facts are True"]);
     assert_eq!(downloads(), 0);
+    let without_scripts = [&tasks[..1], &tasks[2..7]].concat();
+    assert_shows(
+        &plan(&site, &without_scripts, &["--observe"]),
+        &["facts are True", "-port 1"],
+        &["/etc/plain/never", "cannot read"],
+    );
+    assert_eq!(downloads(), 1);
     assert_shows(
         &plan(&site, &tasks, &["--observe"]),
         &[
-            "facts are True",
+            // A script may create files in the directory of another package.
+            "facts are (known after apply)",
+            "/etc/plain/never",
             "-port 1",
             "-ExecStart=/bin/sleep 999",
-            "no package in this plan contains /etc/scripted/to-file",
         ],
-        &["/etc/plain/never", "cannot read"],
+        &["cannot read"],
     );
     assert_eq!(downloads(), 1);
     site.engine(&["apply", "plan.json"]);
