@@ -4,6 +4,7 @@ use super::environment::render_environment;
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
+use data_encoding::HEXLOWER;
 use hmac::{Hmac, Mac};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Diagnostic, Result};
@@ -13,8 +14,11 @@ use protocol::value::{Map, Value};
 use protocol::wire::{Mode, Operation, Permission, Request};
 use remote::unstable::run_request;
 use serde::{Serialize, Serializer};
-use sha2::{Digest, Sha256};
+use sha2::Sha256;
 use std::borrow::Cow;
+
+/// The length of the digests that identify steps and tasks.
+const DIGEST_BYTES: usize = 16;
 
 /// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call
 /// and how often it has occurred. Returns `None` for calls that are not journalled.
@@ -55,11 +59,10 @@ pub(crate) fn build_step(
     if is_secret && user_key.is_none() {
         return Ok(None);
     }
-    let digest = user_key.as_ref().map_or_else(
-        || Sha256::digest(&digest_input).to_vec(),
-        |user_key| hmac_sha256(user_key, &digest_input),
-    );
-    let hex_digest: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    let hex_digest = match &user_key {
+        Some(user_key) => HEXLOWER.encode(&hmac_sha256(user_key, &digest_input)[..DIGEST_BYTES]),
+        None => short_sha256(digest_input.as_bytes()),
+    };
     if ctx.is_repeated_check {
         if steps.with_host(ctx.host, |journal| journal.occurrences.contains_key(&hex_digest)) {
             return Ok(None);
@@ -172,7 +175,13 @@ fn task_digest(module: &str, args: &Map) -> String {
     // Writing to memory cannot fail.
     let _ = serde_json::Serializer::new(&mut digest_input)
         .collect_map(args.iter().map(|(name, value)| (redacted_name(name), Redacted(value))));
-    format!("{:.32x}", Sha256::digest(digest_input))
+    short_sha256(&digest_input)
+}
+
+/// Returns the start of a SHA-256 in hex. Without SHA instructions, ring is much faster than the
+/// sha2 crate, and the arguments of a copied directory can have megabytes.
+fn short_sha256(bytes: &[u8]) -> String {
+    HEXLOWER.encode(&ring::digest::digest(&ring::digest::SHA256, bytes).as_ref()[..DIGEST_BYTES])
 }
 
 /// Returns an argument name, redacted if it is secret.
