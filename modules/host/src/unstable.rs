@@ -19,6 +19,7 @@ pub use crate::records::ledger::drift::{DriftScope, UndeclaredAccess};
 pub use crate::records::ledger::environment_values::{
     EnvironmentValues, SESSION_VARIABLES, is_credential_variable,
 };
+pub use crate::records::ledger::file_groups::MIN_TREE_FILES;
 pub use crate::records::ledger::gaps::{RecordGap, UnrecordedRun};
 pub use crate::records::ledger::generations::Generation;
 pub use crate::records::ledger::handler_owners::handle_handler_query;

@@ -4,7 +4,7 @@
 //! While a task runs, `tracker` collects the resources that it declares. When the run ends, `merge`
 //! enters them in the ledger and `final_state` records their state. `drift`, `conflicts` and
 //! `prune` compare that record with the host. The controller sends its questions as [`Query`]
-//! values.
+//! values. `file_groups` keeps the files of large trees out of most of that work.
 //!
 //! Paths and parts of files are compared with their recorded state. Only a module can inspect other
 //! resources, such as services and databases, so their task is planned again (`replay`), and the
@@ -18,6 +18,7 @@ pub(crate) mod drift;
 mod drift_check;
 mod encoding;
 pub(crate) mod environment_values;
+pub(crate) mod file_groups;
 mod final_state;
 pub(crate) mod gaps;
 pub(crate) mod generations;

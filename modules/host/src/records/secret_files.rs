@@ -48,7 +48,7 @@ pub(crate) fn original_of_backup(path: &Path) -> Option<PathBuf> {
 impl Host {
     fn load_secret_files(&mut self) {
         if self.secret_files.paths.is_none() {
-            let ledger = crate::records::ledger::storage::read();
+            let ledger = crate::records::ledger::storage::read_folded();
             if let Err(why) = &ledger {
                 self.secret_files.treats_all_as_secret = true;
                 self.warn(format!("file contents are hidden because they may be secret: {why}"));

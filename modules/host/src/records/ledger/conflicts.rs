@@ -106,6 +106,12 @@ fn conflicting_tasks<'a>(
         .filter(|(_, tasks)| !tasks.is_empty())
 }
 
+/// Returns false if no task of another project can conflict with the deployment.
+pub(super) fn may_exist(ledger: &Ledger, deployment: &Deployment) -> bool {
+    ledger.deployments.iter().any(|other| other.project != deployment.project)
+        && conflicting_tasks(ledger, &ClaimIndex::new(deployment)).next().is_some()
+}
+
 fn conflict_warning(kind: &str, name: &str, other: &Deployment, task: &TaskRecord) -> String {
     format!(
         "{kind} {name} is declared differently by the project {} (task `{}`, {})",

@@ -1,6 +1,7 @@
 //! Records each run as a generation of the machine's record: its tasks, its changes of ownership
 //! and its outcome.
 
+use super::file_groups::FileGroup;
 use super::final_state::{RunActivity, positions_by_task};
 use super::model::RunOutcome;
 use super::model::{Commit, Deployment, Ledger, RecordedRun, TaskStatus};
@@ -16,6 +17,7 @@ use crate::state_files::store;
 use protocol::ledger::{HostRun, TaskOwner};
 use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::PathBuf;
 
@@ -149,6 +151,13 @@ impl Ledger {
     pub(super) fn record_run(&mut self, host: &mut Host, ended: &EndedRun<'_>) {
         let report = ended.report;
         self.take_over(report);
+        if !ended.reverted.is_empty() {
+            // An undo changes files without declaring them.
+            self.unfold();
+        }
+        let mut declarations = Cow::Borrowed(ended.declarations);
+        self.unfold_differences(&mut declarations, FileGroup::is_current);
+        let ended = &EndedRun { declarations: &declarations, ..*ended };
         let declared_before = self.declared_digests(&report.run.project);
         let own = report
             .run

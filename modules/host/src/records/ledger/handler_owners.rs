@@ -16,7 +16,7 @@ pub fn handle_handler_query(query: &HandlerQuery) -> Result<Vec<Notification>, S
             let mut handlers = pending_handlers::read(&file)?;
             if handlers.iter().any(|handler| handler.owner.is_none()) {
                 // A ledger that cannot be read is reported when the run is recorded.
-                storage::read().unwrap_or_default().add_missing_owners(&mut handlers);
+                storage::read_folded().unwrap_or_default().add_missing_owners(&mut handlers);
             }
             Ok(handlers)
         }

@@ -12,6 +12,17 @@ use serde::de::{DeserializeOwned, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 
+const FILE_GROUP_KIND: &str = "file group";
+
+/// Returns the ID of the file group with this directory and these files.
+pub(super) fn file_group_id<'a>(names: impl Iterator<Item = &'a str>) -> ResourceId {
+    named_id(FILE_GROUP_KIND, &Vec::from_iter(names).join("\0"))
+}
+
+pub(super) fn is_file_group(id: &ResourceId) -> bool {
+    id.kind_name() == FILE_GROUP_KIND
+}
+
 /// Returns the ID of a resource that is neither a path nor a part.
 pub(super) fn named_id(kind: &str, name: &str) -> ResourceId {
     ResourceId::named(kind, digest(name))
@@ -33,8 +44,17 @@ pub(super) fn locate_part(id: &ResourceId) -> Option<(ResourceId, &FilePartKind,
 #[serde(rename_all = "snake_case")]
 enum StoredId<'a> {
     Path(Cow<'a, str>),
-    Part { container: Box<StoredId<'a>>, kind: FilePartKind, key: Cow<'a, str> },
-    Named { kind: Cow<'a, str>, key: Cow<'a, str> },
+    Part {
+        container: Box<StoredId<'a>>,
+        kind: FilePartKind,
+        key: Cow<'a, str>,
+    },
+    Named {
+        kind: Cow<'a, str>,
+        key: Cow<'a, str>,
+    },
+    /// Earlier releases reject this form. They would otherwise prune the files of a journalled group.
+    Files(Cow<'a, str>),
 }
 
 impl<'a> From<&'a ResourceId> for StoredId<'a> {
@@ -42,6 +62,8 @@ impl<'a> From<&'a ResourceId> for StoredId<'a> {
         let name = Cow::Borrowed(id.name.as_str());
         let whole = if id.kind().is_path() {
             StoredId::Path(name)
+        } else if is_file_group(id) {
+            StoredId::Files(name)
         } else {
             StoredId::Named { kind: id.kind_name().into(), key: name }
         };
@@ -62,6 +84,7 @@ impl From<StoredId<'_>> for ResourceId {
                 ResourceId::from(*container).with_part(Part::located(kind, key.into_owned()))
             }
             StoredId::Named { kind, key } => ResourceId::named(&kind, key),
+            StoredId::Files(key) => ResourceId::named(FILE_GROUP_KIND, key),
         }
     }
 }

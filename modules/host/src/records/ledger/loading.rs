@@ -4,7 +4,7 @@
 //! therefore reused for as long as loading the file again would give the same one.
 
 use super::encoding::{size_and_mtime, to_path};
-use super::model::{Deployment, Ledger, Origin, VERSION};
+use super::model::{Deployment, Ledger, Origin, VERSION, VERSION_WITH_GROUPS};
 use crate::state_files::store;
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
@@ -72,7 +72,7 @@ pub(super) fn load(file: &Path) -> Result<LoadedLedger, LoadError> {
             store::parse(file, &bytes).map_or(VERSION, |header: VersionHeader| header.version)
         }
     };
-    if version > VERSION {
+    if version > VERSION_WITH_GROUPS {
         return Err(LoadError::Newer { file: file.to_owned(), version });
     }
     let mut ledger = parsed.map_err(LoadError::Unreadable)?;
@@ -82,9 +82,10 @@ pub(super) fn load(file: &Path) -> Result<LoadedLedger, LoadError> {
         deployment.tasks.iter_mut().for_each(|task| task.migrate_role());
     }
     let directories = Some(directories_of(&ledger)).filter(|directories| {
-        version == VERSION && !ledger.has_hidden_paths() && are_resolved(directories)
+        version >= VERSION && !ledger.has_hidden_paths() && are_resolved(directories)
     });
     if directories.is_none() {
+        ledger.unfold();
         ledger.reveal_secret_paths();
         ledger.deployments.iter_mut().for_each(resolve_links);
     }
@@ -94,6 +95,8 @@ pub(super) fn load(file: &Path) -> Result<LoadedLedger, LoadError> {
 fn directories_of(ledger: &Ledger) -> Vec<PathBuf> {
     let ids = ledger.deployments.iter().flat_map(|deployment| deployment.resources.keys());
     let parents = ids.filter(|id| id.is_path()).filter_map(|id| Some(id.name.rsplit_once('/')?.0));
+    let groups = ledger.deployments.iter().flat_map(Deployment::groups);
+    let parents = parents.chain(groups.map(|(_, group)| group.directory().trim_end_matches('/')));
     parents.collect::<HashSet<_>>().into_iter().map(to_path).collect()
 }
 

@@ -1,5 +1,6 @@
 //! Enters the declarations of a run in the ledger. Nothing here looks at the host.
 
+use super::ids::is_file_group;
 use super::loop_item::short_digest;
 use super::model::Verdict;
 use super::model::{
@@ -25,7 +26,7 @@ pub(super) type TaskPositions = Vec<(usize, usize)>;
 
 impl Ledger {
     /// Merges a run into the deployments that it concerns. Returns the index of each, with the
-    /// positions of the run's tasks. Call `take_over` first.
+    /// positions of the run's tasks. Call `take_over` and `unfold_differences` first.
     pub(super) fn merge(
         &mut self,
         report: &RunReport,
@@ -209,7 +210,7 @@ impl Deployment {
                     let resource_names = task
                         .primary_claims()
                         .filter_map(|claim| self.resources.get(&claim.id))
-                        .map(|entry| &*entry.name)
+                        .flat_map(ResourceRecord::names)
                         .collect();
                     let recorded = RecordedTask {
                         name: &task.name,
@@ -275,6 +276,9 @@ impl Deployment {
             !task.claims.is_empty()
         });
         self.remove_unclaimed();
+        if self.unfold_undeclared() {
+            self.release_dropped_claims();
+        }
     }
 
     /// Removes the dropped tasks whose claims a current task has taken over as a whole. That is the
@@ -451,7 +455,8 @@ fn build_task_record(
                 || claim.id.kind_name() == MEMBERSHIP_KIND)
     };
     let is_kept = |claim: &&Claim| {
-        (claim.incidental || has_no_claims || is_same && claim.id.is_named())
+        let is_named = claim.id.is_named() && !is_file_group(&claim.id);
+        (claim.incidental || has_no_claims || is_same && is_named)
             && claim.id.part.is_none()
             && !is_placeholder(claim)
             && !is_withdrawn(claim)

@@ -1,6 +1,7 @@
-//! The data in `ledger.json`, format 2.
+//! The data in `ledger.json`, formats 2 and 3.
 
 use super::encoding::{digest, is_default};
+use super::file_groups::{FileGroup, RecordedFile};
 use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
 use crate::files::metadata::context::PART_NAMES;
@@ -16,8 +17,11 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 pub(super) const VERSION: u32 = 2;
+/// The version of a ledger with file groups. Any other keeps `VERSION`, which earlier releases read.
+pub(super) const VERSION_WITH_GROUPS: u32 = 3;
 pub(super) const FILE_NAME: &str = "ledger.json";
 
 /// The kind of the entry that represents an edit which cannot be located in its file, and therefore
@@ -232,6 +236,9 @@ pub(super) struct ResourceRecord {
     /// The components of the path that contain a secret. The file has digests in their place.
     #[serde(skip)]
     pub(super) secret_components: Option<String>,
+    /// The files, if this is the entry of a file group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) files: Option<Arc<FileGroup<RecordedFile>>>,
 }
 
 /// The origin of a resource.

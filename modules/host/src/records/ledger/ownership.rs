@@ -50,6 +50,7 @@ pub(super) fn save(
     mut before: Deployment,
     after: &Deployment,
 ) -> Result<(), String> {
+    before.unfold(|id, _| !after.resources.contains_key(id));
     let lost: HashSet<ResourceId> = before
         .resources
         .iter()

@@ -42,7 +42,7 @@ impl Host {
         let Some(tracked) = tracked.filter(|task| task.declaration.owner.is_some()) else {
             return Vec::new();
         };
-        match storage::read() {
+        match storage::read_folded() {
             Ok(ledger) => {
                 let (current, earlier) = (&tracked.declaration, tracked.earlier_ports.as_slice());
                 ClaimSearch { ledger: &ledger, current, earlier, ports, zone }.claims()

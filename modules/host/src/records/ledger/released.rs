@@ -95,7 +95,7 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<ExecutedTask>) -> UndeclaredR
 /// response.
 pub fn names(user: &str) -> UndeclaredResources {
     // An unreadable ledger has no names to adopt.
-    let names = storage::read().map(|ledger| ledger.deployment_names()).unwrap_or_default();
+    let names = storage::read_folded().map(|ledger| ledger.deployment_names()).unwrap_or_default();
     UndeclaredResources { user: user.to_owned(), names, ..UndeclaredResources::default() }
 }
 

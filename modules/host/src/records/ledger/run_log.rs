@@ -4,6 +4,7 @@
 use super::compare::PartIndexCache;
 use super::drift::{DriftReport, DriftScope};
 use super::encoding::digest;
+use super::file_groups::unfold_declarations;
 use super::generations::EndedRun;
 use super::journal::RunJournals;
 use super::model::RunOutcome;
@@ -27,8 +28,10 @@ use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::wire::{Completion, Encoded, HandlerOwner, Notifier, Operation, Request};
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// What an agent has declared and removed in the current run.
 #[derive(Default, Serialize, Deserialize)]
@@ -116,7 +119,7 @@ impl RunLog {
         }
         match query {
             Query::Summary(name) => {
-                Ok(with_answer(response, &storage::read()?.summary(host, &name)))
+                Ok(with_answer(response, &storage::read_folded()?.summary(host, &name)))
             }
             Query::Drift(name, project) => {
                 let scope = DriftScope { host: name, project, ..DriftScope::default() };
@@ -127,7 +130,7 @@ impl RunLog {
             }
             Query::Adopt(adoption) => Ok(with_answer(response, &adoption.run(host)?)),
             Query::Revoked(report) => {
-                Ok(with_answer(response, &storage::read()?.revoked_access(&report)))
+                Ok(with_answer(response, &storage::read_folded()?.revoked_access(&report)))
             }
             Query::Inspect(report) => {
                 Ok(with_answer(response, &self.inspect(host, modules, journals, &report)?))
@@ -147,10 +150,10 @@ impl RunLog {
             }
             Query::Accounts => Ok(with_answer(
                 response,
-                &self.declared_accounts(&storage::read().unwrap_or_default()),
+                &self.declared_accounts(&storage::read_folded().unwrap_or_default()),
             )),
             Query::UndoHistory(owner) => {
-                Ok(with_answer(response, &storage::read()?.undo_history(host, &owner)?))
+                Ok(with_answer(response, &storage::read_folded()?.undo_history(host, &owner)?))
             }
             Query::Undo(step) => Ok(undo_step(host, modules, request, step)),
             Query::Finish(report) => {
@@ -181,7 +184,7 @@ impl RunLog {
     ) -> Result<Inspection, String> {
         let run = &report.run;
         self.add_declarations_of_other_agents(journals, run, report.has_several_connections);
-        let mut ledger = storage::read_copy()?;
+        let mut ledger = Arc::unwrap_or_clone(storage::read_folded()?);
         let user = host
             .account_lookup()
             .user_name(rustix::process::geteuid().as_raw())
@@ -194,9 +197,13 @@ impl RunLog {
         let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
         let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
         inspection.inventories = ledger.inventories();
+        let mut declarations = Cow::Borrowed(&self.declarations[..]);
+        // Merging does not use the recorded state of files.
+        ledger.unfold_differences(&mut declarations, |_, _| true);
         inspection.similar_deployments =
-            ledger.similar_deployments(&owner, &report.scope, &self.declarations);
+            ledger.similar_deployments(&owner, &report.scope, &declarations);
         inspection.handed_over = ledger.take_over(report);
+        ledger.unfold_differences(&mut declarations, |_, _| true);
         for deployment in
             ledger.deployments.iter().filter(|candidate| !candidate.resources.is_empty())
         {
@@ -214,15 +221,21 @@ impl RunLog {
         inspection
             .granted_again
             .retain(|access| self.declarations.iter().any(|task| access.is_granted_by(task)));
-        ledger.merge(report, &self.declarations);
+        ledger.merge(report, &declarations);
         ledger.track_returned_access(host);
         let index = ledger.find_or_add_deployment(&owner.project, &owner.host);
+        let own = &ledger.deployments[index];
+        let may_have_orphans = host_run.complete && own.declared_tasks().count() < own.tasks.len();
+        if ledger.has_groups() && (may_have_orphans || conflicts::may_exist(&ledger, own)) {
+            ledger.unfold();
+            unfold_declarations(&mut declarations, |_, _, _| true);
+        }
         let deployment = &ledger.deployments[index];
         inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
         inspection.declares_access = deployment.declared_access().next().is_some();
         inspection.conflicts = conflicts::run_conflict_warnings(host, modules, &ledger, deployment);
         if host_run.complete {
-            inspection.orphans = ledger.orphans(host, modules, index, report, &self.declarations);
+            inspection.orphans = ledger.orphans(host, modules, index, report, &declarations);
         }
         if !inspection.orphans.is_empty() || !inspection.conflicts.is_empty() {
             inspection.secrets = ledger.secret_names();
@@ -264,8 +277,10 @@ impl RunLog {
             report.has_several_connections,
         );
         let mut ledger = storage::read_copy()?;
+        let mut declarations = Cow::Borrowed(&self.declarations[..]);
+        unfold_declarations(&mut declarations, |_, _, _| true);
         ledger.take_over(report);
-        ledger.merge(report, &self.declarations);
+        ledger.merge(report, &declarations);
         let mut required: Vec<RequiredResources<'_>> =
             ledger.deployments.iter().map(RequiredResources::of_remaining_tasks).collect();
         let (mut containers, unknown_owner) = (PartIndexCache::default(), Deployment::default());
@@ -394,7 +409,7 @@ impl RunLog {
             outcome: RunOutcome::of(&report),
             modules: Some(modules),
         };
-        let unreachable = storage::update(|ledger| {
+        let unreachable = storage::update_folded(|ledger| {
             ledger.record_run(host, &ended);
             unreachable_handlers(ledger, &report)
         });
@@ -540,7 +555,7 @@ fn count_resources(deployment: &Deployment, scope: &RunScope) -> usize {
         .collect();
     present.sort_unstable();
     present.dedup();
-    present.len()
+    present.into_iter().map(|index| deployment.resources[index].resource_count()).sum()
 }
 
 /// Returns the project's pending handlers whose play no longer exists, so that no run would ever

@@ -6,6 +6,7 @@ use super::loop_item::LoopItem;
 use protocol::value::Value;
 use protocol::wildcard::matches;
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
@@ -80,7 +81,7 @@ pub(super) struct RecordedTask<'a> {
     pub(super) role: Option<&'a str>,
     pub(super) location: &'a str,
     pub(super) module: Option<&'a str>,
-    pub(super) resource_names: Vec<&'a str>,
+    pub(super) resource_names: Vec<Cow<'a, str>>,
 }
 
 /// Returns the file of a `file:line` location.

@@ -1,10 +1,11 @@
 //! Reads and writes `ledger.json`.
 
+use super::file_groups::MIN_TREE_FILES;
 use super::generations::EndedRun;
 use super::ids::named_id;
 use super::loading::{self, LoadError, LoadedLedger};
 use super::model::RunOutcome;
-use super::model::{Deployment, FILE_NAME, Ledger};
+use super::model::{Deployment, FILE_NAME, Ledger, VERSION, VERSION_WITH_GROUPS};
 use super::report::RunReport;
 use super::scope::RunScope;
 use super::tracker::Declaration;
@@ -23,6 +24,16 @@ use std::sync::Arc;
 
 /// Reads this user's ledger, which is empty if there is none.
 pub(crate) fn read() -> Result<Arc<Ledger>, String> {
+    let mut ledger = read_folded()?;
+    if ledger.has_groups() {
+        Arc::make_mut(&mut ledger).unfold();
+    }
+    Ok(ledger)
+}
+
+/// Like `read`, for a caller that needs no entries for the files in groups. Those are regular
+/// files that have no secret, hidden diff or managed part, and grant no access.
+pub(crate) fn read_folded() -> Result<Arc<Ledger>, String> {
     let Some(file) = store::state_file_path(FILE_NAME) else { return Ok(Arc::default()) };
     loading::load(&file).map(LoadedLedger::share).map_err(|error| error.to_string())
 }
@@ -35,6 +46,14 @@ pub(super) fn read_copy() -> Result<Ledger, String> {
 /// Updates this user's ledger. Returns `None` for a user without a home directory, who has no
 /// ledger.
 pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<T>, String> {
+    update_folded(|ledger| {
+        ledger.unfold();
+        change(ledger)
+    })
+}
+
+/// Like `update`, for a change that unfolds the file groups which it needs.
+pub(super) fn update_folded<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<T>, String> {
     let Some(file) = store::state_file_path(FILE_NAME) else { return Ok(None) };
     let (mut result, mut moved_owners) = (Ok(None), Vec::new());
     store::with_directory_lock(&file, |directory| {
@@ -52,6 +71,8 @@ pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<
         let mut ledger = Arc::unwrap_or_clone(ledger);
         result = Ok(Some(change(&mut ledger)));
         ledger.hide_secret_paths();
+        ledger.fold(MIN_TREE_FILES);
+        ledger.version = if ledger.has_groups() { VERSION_WITH_GROUPS } else { VERSION };
         moved_owners = std::mem::take(&mut ledger.moved_owners);
         for deployment in &mut ledger.deployments {
             deployment.received_tasks =
@@ -92,7 +113,7 @@ pub(super) fn mark_secret(path: &Path) -> Result<(), String> {
 
 /// Returns true if a task has written a secret into any crontab, or the ledger cannot be read.
 pub(super) fn has_secret_cron_entries() -> bool {
-    let Ok(ledger) = read() else { return true };
+    let Ok(ledger) = read_folded() else { return true };
     let mut entries = ledger.deployments.iter().flat_map(|deployment| &deployment.resources);
     entries.any(|(id, entry)| entry.secret && id.part.is_some() && !id.kind().is_path())
 }
@@ -129,13 +150,13 @@ pub(crate) fn record_past_run(
         outcome,
         modules: None,
     };
-    update(|ledger| ledger.record_run(&mut host, &ended)).map(drop)
+    update_folded(|ledger| ledger.record_run(&mut host, &ended)).map(drop)
 }
 
 /// Returns the response to `FindTaskOwners`.
 pub fn task_owners(user: &str) -> FromAgent {
     // An unreadable ledger has no names to take over.
-    let ledger = read().unwrap_or_default();
+    let ledger = read_folded().unwrap_or_default();
     let names = UndeclaredResources {
         user: user.to_owned(),
         names: ledger.deployment_names(),
@@ -153,7 +174,7 @@ pub fn task_owners(user: &str) -> FromAgent {
 
 /// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.
 pub(crate) fn rename_project(project: &str, to: Option<&str>) -> Result<usize, String> {
-    let Ledger { deployments, runs, .. } = &*read()?;
+    let Ledger { deployments, runs, .. } = &*read_folded()?;
     if deployments.iter().all(|deployment| deployment.project != project)
         && runs.iter().all(|past| past.run.project != project)
     {
@@ -228,7 +249,7 @@ impl Host {
     /// Returns true if any project has recorded this resource, which is not a path.
     pub(crate) fn is_in_ledger(&self, kind: &str, name: &str) -> bool {
         let id = named_id(kind, name);
-        read().is_ok_and(|ledger| {
+        read_folded().is_ok_and(|ledger| {
             ledger.deployments.iter().any(|deployment| deployment.resources.contains_key(&id))
         })
     }

@@ -3,6 +3,7 @@
 use super::encoding::digest;
 use super::encoding::{file_stamp, size_and_mtime};
 use super::environment_values::{EnvironmentValues, is_credential_variable};
+use super::file_groups::{FileGroup, FoundFile, MIN_TREE_FILES};
 use super::ids::{named_id, part_id};
 use super::model::{
     Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, TaskRecord, is_path_kind,
@@ -26,6 +27,7 @@ use protocol::wire::Request;
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Larger arguments are not recorded.
 const MAX_ARGUMENT_BYTES: usize = 64 << 10;
@@ -81,6 +83,9 @@ pub(super) struct Finding {
     #[serde(default, with = "super::ids")]
     pub(super) replaces: Option<ResourceId>,
     pub(super) secret_components: Option<String>,
+    /// The files, if the resource is a file group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) files: Option<Arc<FileGroup<FoundFile>>>,
 }
 
 /// A request whose resources are being collected.
@@ -114,6 +119,7 @@ impl Finding {
             file_stamps: (None, None),
             replaces: None,
             secret_components: None,
+            files: None,
         }
     }
 }
@@ -339,6 +345,7 @@ impl TrackedTask {
         declaration.task.has_unrecorded_source = traits.sets_whole_content
             && policy::bool_argument(args, "remote_src") == Some(true)
             && declaration.task.argument("src").is_none();
+        declaration.fold(MIN_TREE_FILES);
         Some(declaration)
     }
 }

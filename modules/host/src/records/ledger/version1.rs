@@ -345,7 +345,9 @@ pub(crate) fn declaration_to_version1(declaration: &Declaration) -> Option<Execu
         let Finding { kind, name, absent, secret, .. } = finding.clone();
         Resource { kind, name, absent, made: !finding.existed, whole: false, mark: None, secret }
     };
-    let findings = declaration
+    let mut unfolded = declaration.clone();
+    unfolded.unfold(|_| true);
+    let findings = unfolded
         .findings
         .iter()
         .filter(|finding| finding.claim.id.part.is_none() && finding.kind != EDIT_KIND);

@@ -38,7 +38,7 @@ impl KnownSecrets {
     ) -> bool {
         if self.users.insert(rustix::process::geteuid().as_raw()) {
             // If the ledger is unreadable, `holds_secret` treats every file as secret.
-            storage::read().iter().for_each(|ledger| self.add(ledger));
+            storage::read_folded().iter().for_each(|ledger| self.add(ledger));
         }
         if self.users.insert(uid) {
             read_ledger_of(host, uid).iter().for_each(|ledger| self.add(ledger));
