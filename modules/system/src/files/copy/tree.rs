@@ -5,9 +5,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use host::Host;
 use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
-use host::unstable::{Creation, SecurityContext};
+use host::unstable::{Creation, MIN_TREE_FILES, SecurityContext};
 use protocol::arguments::FromValue;
-use protocol::listing::{Listing, ListingEntry, ListingEntryKind, is_safe_relative_path};
+use protocol::listing::{Entries, Listing, ListingEntry, ListingEntryKind, is_safe_relative_path};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
@@ -108,8 +108,13 @@ pub(super) fn copy_listing(
     host: &mut Host,
     listing: &Listing,
 ) -> Result<Outcome, ModuleError> {
+    let announces_files = host.is_live() && listing.entries().nth(MIN_TREE_FILES).is_some();
+    let is_new_directory = announces_files && host.files().stat_followed(&args.dest)?.is_none();
     create_missing_directory(args, host, &args.dest)?;
-    host.traverse(|host| copy_listing_entries(args, host, listing))?;
+    if is_new_directory {
+        announce_new_files(args, host, Path::new(""), listing.entries());
+    }
+    host.traverse(|host| copy_listing_entries(args, host, listing, announces_files))?;
     // For a directory with a single file, Ansible returns that file's attributes if it was written.
     let mut files = listing
         .entries()
@@ -122,12 +127,27 @@ pub(super) fn copy_listing(
     copy_outcome(args, host, &reported_dest)
 }
 
+/// Announces the files of a new directory, which are the `following` entries of the listing.
+fn announce_new_files(args: &Args, host: &mut Host, directory: &Path, following: Entries<'_>) {
+    let own: Vec<ListingEntry<'_>> =
+        following.flatten().take_while(|entry| entry.path.parent() == Some(directory)).collect();
+    let files: Vec<(&Path, &str)> = own
+        .iter()
+        .filter_map(|entry| match entry.kind {
+            ListingEntryKind::File { hash, .. } => Some((entry.path.file_name()?.as_ref(), hash)),
+            _ => None,
+        })
+        .collect();
+    host.announce_new_files(&args.dest.join(directory), &files);
+}
+
 /// Copies every entry of the listing. Beyond `MAX_DIFF_FILES` or `MAX_DIFF_BYTES`, changes may show
 /// a digest instead of the content.
 fn copy_listing_entries(
     args: &Args,
     host: &mut Host,
     listing: &Listing,
+    announces_files: bool,
 ) -> Result<(), ModuleError> {
     let parents = parent_directories(
         listing
@@ -155,7 +175,14 @@ fn copy_listing_entries(
             item.digest_only_size = show_digest_only.then_some(size);
             host.announce_listing(listing, remaining);
         }
+        let is_new_directory = announces_files
+            && matches!(item.kind, ItemKind::Directory)
+            && host.files().stat_followed(&args.dest.join(&item.path))?.is_none();
+        let new_directory = is_new_directory.then(|| item.path.clone());
         copy_item(args, host, &args.dest, item, &parents)?;
+        if let Some(directory) = new_directory {
+            announce_new_files(args, host, &directory, entries.clone());
+        }
         host.stream_changes();
     }
     Ok(())

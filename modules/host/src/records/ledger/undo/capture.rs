@@ -1,6 +1,7 @@
 //! Records what a live request changes. Nothing here fails a task, and nothing touches the disk
 //! before the first change.
 
+mod new_directory;
 mod recorder;
 
 use super::messages::UndoRecording;
@@ -16,6 +17,7 @@ use crate::services::systemd::Scope;
 use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
 use crate::{Command, Host};
+use new_directory::NewDirectory;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
@@ -43,6 +45,7 @@ pub fn begin_undo_recording(
         last_source: None,
         manager: Some(ServiceManager::System),
         watched: Vec::new(),
+        new_directory: NewDirectory::default(),
         detailed_change: None,
         failure: None,
         warnings: Vec::new(),
@@ -84,11 +87,15 @@ fn protect_earlier_backups(host: &mut Host, request: &Request, secrets: &TaskSec
 /// Records the state in which a request has left its resources, and adds to its result what could
 /// not be recorded.
 pub fn end_undo_recording(host: &mut Host, completion: &mut Completion) {
-    if host.memory.agent.get::<Capture>().is_some_and(|capture| !capture.watched.is_empty()) {
+    let is_unfinished = |capture: &Capture| {
+        !capture.watched.is_empty() || capture.new_directory.has_unwritten_files()
+    };
+    if host.memory.agent.get().is_some_and(is_unfinished) {
         // Switch back to live mode: a module that failed may have been run again as a plan, with a
         // timeout.
         host.begin_module_run(true, Vec::new());
         host.after_path_change(0);
+        host.with_recorder(&mut |recorder| recorder.end_new_directory());
     }
     let Some(capture) = host.memory.agent.take::<Capture>() else { return };
     completion.response.warnings.extend(capture.warnings);
@@ -153,6 +160,13 @@ impl Host {
             let watched = watched.split_off(first_index.min(watched.len()));
             watched.into_iter().for_each(|watched| recorder.record_new_state(watched));
         });
+    }
+
+    /// Announces the files that the task will write, in order, into a directory that it has just
+    /// created. Each has its name and the digest of content from the playbook.
+    #[doc(hidden)]
+    pub fn announce_new_files(&mut self, directory: &Path, files: &[(&Path, &str)]) {
+        self.with_recorder(&mut |recorder| recorder.begin_new_directory(directory, files));
     }
 
     /// Records a path that a module is about to change without `Files::converge`.

@@ -222,6 +222,11 @@ impl History {
                     last.after = Some(merge_states(last.after.take().flatten(), &state));
                 }
             }
+            Record::NewFiles(files) => {
+                for record in files.to_records() {
+                    self.add_record(run, is_unfinished_undo, record);
+                }
+            }
             Record::Restart { resource, is_reload, is_task } => {
                 if is_task && resource.as_service().is_some() {
                     for index in std::mem::take(&mut self.awaiting_restart) {

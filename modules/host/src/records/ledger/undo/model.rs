@@ -1,6 +1,8 @@
 //! The records in a run's `changes.jsonl`.
 
 use super::resource::Resource;
+use crate::records::secret_files::original_of_backup;
+use protocol::model::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -46,6 +48,7 @@ pub(super) enum Record {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         origin: Option<ContentOrigin>,
     },
+    NewFiles(NewFiles),
     Restart {
         resource: Resource,
         is_reload: bool,
@@ -54,9 +57,49 @@ pub(super) enum Record {
         is_task: bool,
     },
     /// A change that cannot be undone.
-    Irreversible { label: String, reason: String },
+    Irreversible {
+        label: String,
+        reason: String,
+    },
     /// A path that was changed or removed without a record of its previous state.
     UnrecordedPath(UnrecordedPath),
+}
+
+/// The files that a task is about to create in a new directory.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct NewFiles {
+    /// The resolved directory, with a trailing slash.
+    pub(super) directory: String,
+    /// The new state of each file, without its content.
+    pub(super) state: Fields,
+    /// The name and content digest of each file.
+    pub(super) files: Vec<(String, String)>,
+    pub(super) hides_diff: bool,
+    pub(super) handlers: Vec<String>,
+}
+
+impl NewFiles {
+    /// Returns the records that this one replaces.
+    pub(super) fn to_records(&self) -> impl Iterator<Item = Record> {
+        self.files.iter().flat_map(|(name, digest)| {
+            let resource = Resource::new(Kind::File, [self.directory.as_str(), name].concat());
+            let before = Record::Before {
+                resource: resource.clone(),
+                state: None,
+                is_secret: false,
+                hides_diff: self.hides_diff,
+                unsaved_reason: None,
+                handlers: self.handlers.clone(),
+                is_dangling: false,
+            };
+            let mut state = self.state.clone();
+            state.insert(CONTENT_FIELD.to_owned(), digest.clone());
+            let origin = original_of_backup(name.as_ref())
+                .is_none()
+                .then(|| ContentOrigin { is_declared: true, ..ContentOrigin::default() });
+            [before, Record::After { resource, state: Some(state), origin }]
+        })
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -5,6 +5,7 @@ use super::resource::Resource;
 use crate::records::ledger::encoding::digest;
 use crate::records::secret_files::original_of_backup;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use std::collections::{BTreeSet, HashSet};
 
 /// The number of runs whose metadata is kept, as in the ledger's history.
@@ -16,24 +17,27 @@ pub(super) enum Fate {
     Forget,
 }
 
-/// The part of a log record that names the resource which is about to change.
+/// The part of a log record that names the resources which are about to change.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Subject {
     Before { resource: Resource },
+    NewFiles { directory: String, files: Vec<(String, IgnoredAny)> },
 }
 
 /// Returns a digest of the names of the resources in a log. Backups have a new name in each run.
 pub(super) fn footprint(log: &[u8]) -> String {
-    let resources: Vec<Resource> = log
+    let subjects = log
         .split(|byte| *byte == b'\n')
-        .filter(|line| line.starts_with(br#"{"before""#))
-        .filter_map(|line| serde_json::from_slice(line).ok())
-        .map(|Subject::Before { resource }| resource)
-        .collect();
-    let names: BTreeSet<&str> = resources
-        .iter()
-        .map(|resource| resource.id.name.as_str())
+        .filter(|line| !line.starts_with(br#"{"after""#))
+        .filter_map(|line| serde_json::from_slice(line).ok());
+    let names: BTreeSet<String> = subjects
+        .flat_map(|subject| match subject {
+            Subject::Before { resource } => vec![resource.id.name],
+            Subject::NewFiles { directory, files } => {
+                files.into_iter().map(|(name, _)| [directory.as_str(), &name].concat()).collect()
+            }
+        })
         .filter(|name| original_of_backup(name.as_ref()).is_none())
         .collect();
     digest(Vec::from_iter(names).join("\n"))

@@ -23,6 +23,9 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 const VERSION: u32 = 1;
+/// The version of a run with a `Record::NewFiles`. Any other keeps `VERSION`, which earlier releases
+/// read.
+const VERSION_WITH_NEW_FILES: u32 = 2;
 const METADATA_FILE: &str = "run.json";
 const LOG_FILE: &str = "changes.jsonl";
 const ENCRYPTED_EXTENSION: &str = "enc";
@@ -117,7 +120,9 @@ fn cannot_write(path: &Path, error: &io::Error) -> String {
 pub(super) fn read_run_metadata(directory: &Path) -> StoredRun {
     let id = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
     match store::read::<StoredRun>(&directory.join(METADATA_FILE)) {
-        Ok(run) if run.version == VERSION => StoredRun { id, ..run },
+        Ok(run) if matches!(run.version, VERSION | VERSION_WITH_NEW_FILES) => {
+            StoredRun { id, ..run }
+        }
         _ => StoredRun { id, has_changes: true, is_expired: true, ..StoredRun::default() },
     }
 }
@@ -292,6 +297,8 @@ pub(super) struct UndoLogWriter {
     directory: PathBuf,
     log: File,
     pack: PackWriter,
+    /// True once this writer has raised the run's version.
+    has_raised_version: bool,
     /// The size of this run's data.
     run_bytes: u64,
     /// The sizes and directories of the earlier runs that may be deleted, newest first.
@@ -330,6 +337,7 @@ impl UndoLogWriter {
             directory,
             log,
             pack: PackWriter::default(),
+            has_raised_version: false,
             run_bytes,
             earlier_runs,
         }))
@@ -371,6 +379,11 @@ impl UndoLogWriter {
     }
 
     pub(super) fn append(&mut self, record: &Record) -> Result<(), String> {
+        if matches!(record, Record::NewFiles(_)) && !self.has_raised_version {
+            let raise = |run: &mut StoredRun| run.version = VERSION_WITH_NEW_FILES;
+            update_run_metadata(&self.directory, &self.recording, raise)?;
+            self.has_raised_version = true;
+        }
         // The line break comes first, so that a write that was cut short damages only its own line.
         let mut line = Vec::with_capacity(TYPICAL_LINE_BYTES);
         line.push(b'\n');

@@ -1,5 +1,6 @@
 //! Writes the old and new states of a request's resources to the undo log.
 
+use super::new_directory::NewDirectory;
 use crate::Host;
 use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::secret_names::TaskSecrets;
@@ -75,6 +76,7 @@ pub(super) struct Capture {
     pub(super) manager: Option<ServiceManager>,
     /// The resources whose new state has yet to be recorded.
     pub(super) watched: Vec<Watched>,
+    pub(super) new_directory: NewDirectory,
     /// The kind and name of a change that has been recorded in more detail.
     pub(super) detailed_change: Option<(String, String)>,
     pub(super) failure: Option<String>,
@@ -134,7 +136,7 @@ fn descendants(directory: &Path, max_bytes: u64) -> Option<Vec<PathBuf>> {
 }
 
 impl Recorder<'_> {
-    fn append(&mut self, record: &Record) {
+    pub(super) fn append(&mut self, record: &Record) {
         if let Err(why) = self.writer.append(record) {
             self.capture.fail(why);
         }
@@ -244,6 +246,11 @@ impl Recorder<'_> {
         if !self.check_no_secrets(&resource, &state) {
             return;
         }
+        if state.is_none() && self.capture.new_directory.is_logged(&resource) {
+            self.writer.backed_up.entry(resource.clone()).or_default();
+            let watched = Watched { resource, options, before: None, must_differ: false };
+            return self.capture.watched.push(watched);
+        }
         let hash = state.as_ref().and_then(|state| state.get(CONTENT_FIELD));
         let is_secret = hash.is_some()
             && (self.is_secret(&resource, content.as_deref())
@@ -349,6 +356,9 @@ impl Recorder<'_> {
             Ok(observation) => observation,
             Err(error) => return self.add_error(&label, &error),
         };
+        if self.capture.new_directory.confirm(&resource, &state) {
+            return;
+        }
         if must_differ && state == before {
             self.add_irreversible(&label, "a program changed it before its state was recorded");
         }
@@ -365,6 +375,7 @@ impl Recorder<'_> {
                     // Without the record of its new state, an undo leaves it alone.
                     return self.add_irreversible(&label, GENERATED_KEY_REASON);
                 }
+                self.log_following_files(&resource, after);
             }
             (Some(Kind::User), Some(before), Some(after)) if has_moved_home(before, after) => {
                 self.add_irreversible(&format!("the home of {label}"), "it was moved");
