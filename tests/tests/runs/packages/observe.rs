@@ -90,8 +90,8 @@ fn an_observing_plan_reads_the_debs_that_it_installs() {
     let without_scripts = [&tasks[..1], &tasks[2..7]].concat();
     assert_shows(
         &plan(&site, &without_scripts, &["--observe"]),
-        &["facts are True", "-port 1"],
-        &["/etc/plain/never", "cannot read"],
+        &["facts are True", "-port 1", "if an earlier step creates it: file /etc/plain/never"],
+        &["to remove", "cannot read"],
     );
     assert_eq!(downloads(), 1);
     assert_shows(
@@ -99,7 +99,6 @@ fn an_observing_plan_reads_the_debs_that_it_installs() {
         &[
             // A script may create files in the directory of another package.
             "facts are (known after apply)",
-            "/etc/plain/never",
             "-port 1",
             "-ExecStart=/bin/sleep 999",
         ],
