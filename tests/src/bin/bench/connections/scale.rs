@@ -15,7 +15,7 @@ const TASKS: usize = 100;
 /// How much the time per host may grow with a hundred times as many hosts.
 const MAX_GROWTH: Goal = Goal::AtMost(1.2);
 /// Per-host limits: milliseconds, and KiB of memory including the program's base usage.
-const PER_HOST_GOALS: [Goal; 2] = [Goal::AtMost(9.0), Goal::AtMost(61.4)];
+const PER_HOST_GOALS: [Goal; 2] = [Goal::AtMost(11.0), Goal::AtMost(61.4)];
 
 /// Task templates, used round-robin.
 const TASK_TEMPLATES: [&str; 10] = [

@@ -10,8 +10,8 @@ use tests::program::binary_path;
 
 const FILES_PER_DIRECTORY: usize = 200;
 /// The goals for the elapsed time, as multiples of rsync's. The disk makes single runs vary widely.
-const FIRST_APPLY_GOAL: Goal = Goal::AtMost(5.0);
-const LATER_APPLY_GOAL: Goal = Goal::AtMost(3.8);
+const FIRST_APPLY_GOAL: Goal = Goal::AtMost(4.5);
+const LATER_APPLY_GOAL: Goal = Goal::AtMost(2.6);
 /// The goal for the undo's CPU time, as a multiple of the apply's.
 const UNDO_GOAL: Goal = Goal::AtMost(2.0);
 const PLAYBOOK: &str =
