@@ -97,7 +97,8 @@ impl Scenario<'_> {
     fn play(&mut self, number: usize) -> RunReport {
         type Step = fn(&mut Scenario<'_>);
         // Each step has its chance out of twelve.
-        let steps: [(usize, Step); 6] = [
+        let steps: [(usize, Step); 7] = [
+            (1, |run| std::fs::write(run.any_file(), "line\n").unwrap()),
             (1, |run| run.tamper()),
             (10, |run| run.copy_tree("tree")),
             (1, |run| run.copy_tree("same tree")),
