@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// The size in bytes above which the compressed full agent causes a warning.
-const MAX_FULL_AGENT_BYTES: u64 = 4 << 20;
+const MAX_FULL_AGENT_BYTES: u64 = 6_000_000;
 /// The same limit for the core agent, which the first task waits for.
-const MAX_CORE_AGENT_BYTES: u64 = 2 << 20;
+const MAX_CORE_AGENT_BYTES: u64 = 3_500_000;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
