@@ -263,12 +263,12 @@ fn a_ledger_of_c0b52f9c_prunes_only_what_it_proves() {
 #[test]
 fn a_ledger_of_a_later_release_is_left_alone() {
     let project = site("\n  - copy: {dest: @/own, content: x}");
-    project.write(".state/engine/ledger.json", r#"{"version": 3, "runs": "of another shape"}"#);
+    project.write(".state/engine/ledger.json", r#"{"version": 99, "runs": "of another shape"}"#);
     assert!(project.run(0, APPLY).contains("written by a newer version"));
     assert!(project.run(3, "drift -i hosts").contains("written by a newer version"));
     assert_eq!(
         project.lines(".state/engine/ledger.json"),
-        [r#"{"version": 3, "runs": "of another shape"}"#]
+        [r#"{"version": 99, "runs": "of another shape"}"#]
     );
 }
 

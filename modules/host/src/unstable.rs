@@ -19,13 +19,13 @@ pub use crate::records::ledger::drift::{DriftScope, UndeclaredAccess};
 pub use crate::records::ledger::environment_values::{
     EnvironmentValues, SESSION_VARIABLES, is_credential_variable,
 };
-pub use crate::records::ledger::file_groups::MIN_TREE_FILES;
 pub use crate::records::ledger::gaps::{RecordGap, UnrecordedRun};
 pub use crate::records::ledger::generations::Generation;
 pub use crate::records::ledger::handler_owners::handle_handler_query;
 pub use crate::records::ledger::journal::encryption::RecordKeys;
 pub use crate::records::ledger::loop_item::LoopItem;
 pub use crate::records::ledger::model::CommitContent;
+pub use crate::records::ledger::model::MIN_TREE_FILES;
 pub use crate::records::ledger::model::RunOutcome;
 pub use crate::records::ledger::model::Verdict;
 pub use crate::records::ledger::precondition::Precondition;

@@ -18,7 +18,7 @@ pub(crate) mod drift;
 mod drift_check;
 mod encoding;
 pub(crate) mod environment_values;
-pub(crate) mod file_groups;
+mod file_groups;
 mod final_state;
 pub(crate) mod gaps;
 pub(crate) mod generations;

@@ -11,41 +11,17 @@ use super::access::is_grant_list;
 use super::encoding::{MASK, file_stamp, to_path};
 use super::ids::{file_group_id, is_file_group};
 use super::model::{
-    Claim, Deployment, EntryCursor, Ledger, ManagedProperties, Origin, Permissions,
-    RecordedContent, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus,
+    Claim, Deployment, EntryCursor, FileGroup, FoundFile, Ledger, ManagedProperties, Permissions,
+    RecordedContent, RecordedFile, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus,
 };
 use super::tracker::{Declaration, Finding};
 use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
-use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
-
-/// A task with fewer files keeps a record for each. That takes only milliseconds, and earlier
-/// releases can read it.
-pub const MIN_TREE_FILES: usize = 500;
-
-/// Files of one directory.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct FileGroup<F> {
-    /// The resolved directory, with a trailing slash.
-    directory: String,
-    /// What precedes each file's name in the path that the task has used.
-    prefix: String,
-    files: Vec<F>,
-}
-
-/// A file's name, stamp, content digest, mode, UID, GID and origin. As a tuple, it is written
-/// without field names.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct RecordedFile(String, String, String, u32, u32, u32, Origin);
-
-/// The name and stamp of a file that a task has found unchanged.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct FoundFile(String, Option<String>);
 
 pub(super) trait Member {
     fn name(&self) -> &str;

@@ -1,10 +1,9 @@
 //! Records each run as a generation of the machine's record: its tasks, its changes of ownership
 //! and its outcome.
 
-use super::file_groups::FileGroup;
 use super::final_state::{RunActivity, positions_by_task};
 use super::model::RunOutcome;
-use super::model::{Commit, Deployment, Ledger, RecordedRun, TaskStatus};
+use super::model::{Commit, Deployment, FileGroup, Ledger, RecordedRun, TaskStatus};
 use super::replay::ModuleRegistry;
 use super::report::RunReport;
 use super::scope::RunScope;

@@ -1,7 +1,6 @@
 //! The data in `ledger.json`, formats 2 and 3.
 
 use super::encoding::{digest, is_default};
-use super::file_groups::{FileGroup, RecordedFile};
 use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
 use crate::files::metadata::context::PART_NAMES;
@@ -22,6 +21,9 @@ use std::sync::Arc;
 pub(super) const VERSION: u32 = 2;
 /// The version of a ledger with file groups. Any other keeps `VERSION`, which earlier releases read.
 pub(super) const VERSION_WITH_GROUPS: u32 = 3;
+/// A task with fewer files has no file groups. A record for each file then takes only milliseconds,
+/// and earlier releases can read it.
+pub const MIN_TREE_FILES: usize = 500;
 pub(super) const FILE_NAME: &str = "ledger.json";
 
 /// The kind of the entry that represents an edit which cannot be located in its file, and therefore
@@ -267,6 +269,33 @@ pub(super) enum RemovalPolicy {
     /// It is removed if it still has the recorded content.
     IfUnchanged,
 }
+
+/// Files of one directory. See `file_groups.rs`.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct FileGroup<F> {
+    /// The resolved directory, with a trailing slash.
+    pub(super) directory: String,
+    /// What precedes each file's name in the path that the task has used.
+    pub(super) prefix: String,
+    pub(super) files: Vec<F>,
+}
+
+/// A file's name, stamp, content digest, mode, UID, GID and origin. As a tuple, it is written
+/// without field names.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct RecordedFile(
+    pub(super) String,
+    pub(super) String,
+    pub(super) String,
+    pub(super) u32,
+    pub(super) u32,
+    pub(super) u32,
+    pub(super) Origin,
+);
+
+/// The name and stamp of a file that a task has found unchanged.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct FoundFile(pub(super) String, pub(super) Option<String>);
 
 /// The recorded content of a file, a part of a file, or a link's target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,10 @@
 //! Reads and writes `ledger.json`.
 
-use super::file_groups::MIN_TREE_FILES;
 use super::generations::EndedRun;
 use super::ids::named_id;
 use super::loading::{self, LoadError, LoadedLedger};
 use super::model::RunOutcome;
-use super::model::{Deployment, FILE_NAME, Ledger, VERSION, VERSION_WITH_GROUPS};
+use super::model::{Deployment, FILE_NAME, Ledger, MIN_TREE_FILES, VERSION, VERSION_WITH_GROUPS};
 use super::report::RunReport;
 use super::scope::RunScope;
 use super::tracker::Declaration;

@@ -3,10 +3,10 @@
 use super::encoding::digest;
 use super::encoding::{file_stamp, size_and_mtime};
 use super::environment_values::{EnvironmentValues, is_credential_variable};
-use super::file_groups::{FileGroup, FoundFile, MIN_TREE_FILES};
 use super::ids::{named_id, part_id};
 use super::model::{
-    Claim, DriftCheck, EDIT_KIND, ManagedProperties, RemovalPolicy, TaskRecord, is_path_kind,
+    Claim, DriftCheck, EDIT_KIND, FileGroup, FoundFile, MIN_TREE_FILES, ManagedProperties,
+    RemovalPolicy, TaskRecord, is_path_kind,
 };
 use super::parts::{FilePart, quoted};
 use super::policy;
