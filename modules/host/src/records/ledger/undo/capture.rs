@@ -1,7 +1,6 @@
 //! Records what a live request changes. Nothing here fails a task, and nothing touches the disk
 //! before the first change.
 
-mod new_directory;
 mod recorder;
 
 use super::messages::UndoRecording;
@@ -17,7 +16,6 @@ use crate::services::systemd::Scope;
 use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
 use crate::{Command, Host};
-use new_directory::NewDirectory;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
@@ -45,7 +43,7 @@ pub fn begin_undo_recording(
         last_source: None,
         manager: Some(ServiceManager::System),
         watched: Vec::new(),
-        new_directory: NewDirectory::default(),
+        new_directory: Default::default(),
         detailed_change: None,
         failure: None,
         warnings: Vec::new(),

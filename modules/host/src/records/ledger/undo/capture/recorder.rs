@@ -1,6 +1,7 @@
 //! Writes the old and new states of a request's resources to the undo log.
 
-use super::new_directory::NewDirectory;
+mod new_directory;
+
 use crate::Host;
 use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::secret_names::TaskSecrets;
@@ -15,6 +16,7 @@ use crate::records::ledger::undo::secrecy::has_private_key;
 use crate::records::ledger::undo::store::UndoLogWriter;
 use crate::records::secret_files::original_of_backup;
 use crate::services::systemd::full_unit_name;
+use new_directory::NewDirectory;
 use protocol::change::{Action, Change};
 use protocol::model::kind::{Kind, Mechanism};
 use protocol::model::resource::ResourceId;

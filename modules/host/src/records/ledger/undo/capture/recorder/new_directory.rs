@@ -4,7 +4,7 @@
 //! logged ahead of their creation, so a killed run still leaves no file unrecorded. A file that turns
 //! out differently gets an ordinary record of its new state, which replaces the expected one.
 
-use super::recorder::Recorder;
+use super::Recorder;
 use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, NewFiles, Record, State, field};
 use crate::records::ledger::undo::resource::Resource;
 use crate::records::ledger::undo::xattr_fields;
@@ -14,7 +14,7 @@ use std::path::Path;
 
 /// The files that a task is about to write into a directory which it has created.
 #[derive(Default)]
-pub(super) struct NewDirectory {
+pub(in super::super) struct NewDirectory {
     /// The resolved directory, with a trailing slash.
     path: String,
     /// The names and content digests of the files, until they are logged.
@@ -44,13 +44,17 @@ impl NewDirectory {
         })
     }
 
-    pub(super) fn has_unwritten_files(&self) -> bool {
+    pub(in super::super) fn has_unwritten_files(&self) -> bool {
         !self.logged.is_empty()
     }
 }
 
 impl Recorder<'_> {
-    pub(super) fn begin_new_directory(&mut self, directory: &Path, files: &[(&Path, &str)]) {
+    pub(in super::super) fn begin_new_directory(
+        &mut self,
+        directory: &Path,
+        files: &[(&Path, &str)],
+    ) {
         self.end_new_directory();
         let Some(resolved) = self.resolve(directory).filter(|_| !self.host.secret) else { return };
         let path = Resource::of_path(&resolved).id.name + "/";
@@ -89,7 +93,7 @@ impl Recorder<'_> {
     }
 
     /// Corrects the log for the files that the task has not written after all.
-    pub(super) fn end_new_directory(&mut self) {
+    pub(in super::super) fn end_new_directory(&mut self) {
         let NewDirectory { path, logged, .. } = std::mem::take(&mut self.capture.new_directory);
         for name in logged.into_keys() {
             let resource = Resource::new(Kind::File, [path.as_str(), &name].concat());
