@@ -3,6 +3,7 @@
 use super::Vault;
 use crate::diagnostic::Diagnostic;
 use protocol::value::{Value, python_quoted};
+use std::ops::Range;
 
 /// The placeholder for a redacted secret.
 pub const REDACTED: &str = "(sensitive)";
@@ -11,11 +12,9 @@ pub const REDACTED: &str = "(sensitive)";
 const MIN_SECRET_BYTES: usize = 4;
 /// Shorter lines of a multi-line secret are not searched for individually.
 const MIN_LINE_BYTES: usize = 8;
-/// Modules and programs change the letter case of some values. Shorter secrets match only in their
-/// own case, because they could be ordinary words in another.
-const MIN_CASELESS_BYTES: usize = 8;
 
-/// A set of secrets, including the escaped forms in which messages may quote them.
+/// A set of secrets, including the escaped forms in which messages may quote them. They match in
+/// any letter case, because modules and programs change the case of some values.
 #[derive(Debug, Default)]
 pub struct Redaction {
     secrets: Vec<Secret>,
@@ -24,27 +23,21 @@ pub struct Redaction {
 #[derive(Debug)]
 struct Secret {
     text: String,
-    /// The text in ASCII lower case, if the secret matches in any case.
-    lowercase: Option<String>,
+    folded: String,
 }
 
 impl Secret {
     fn new(text: String) -> Secret {
-        let lowercase = (text.len() >= MIN_CASELESS_BYTES).then(|| text.to_ascii_lowercase());
-        Secret { text, lowercase }
+        Secret { folded: fold_case(&text), text }
     }
 
-    /// Returns the byte offsets of this secret in a text, given that text in ASCII lower case too.
-    fn offsets<'a>(&'a self, text: &'a str, lowercase: &'a str) -> impl Iterator<Item = usize> {
-        let (text, secret) =
-            self.lowercase.as_deref().map_or((text, &*self.text), |secret| (lowercase, secret));
-        text.match_indices(secret).map(|(offset, _)| offset)
+    fn matches_inside_text(&self) -> bool {
+        self.text.len() >= MIN_SECRET_BYTES
     }
 }
 
 impl Redaction {
     fn new(mut secrets: Vec<String>) -> Redaction {
-        // Longest first, so that a secret that contains another is redacted completely.
         secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         secrets.dedup();
         Redaction { secrets: secrets.into_iter().map(Secret::new).collect() }
@@ -113,30 +106,54 @@ impl Redaction {
         if self.is_empty() {
             return false;
         }
-        let lowercase = text.to_ascii_lowercase();
-        self.secrets.iter().any(|secret| match &secret.lowercase {
-            Some(secret) => lowercase.contains(secret),
-            None if secret.text.len() < MIN_SECRET_BYTES => secret.text == text,
-            None => text.contains(&secret.text),
+        let folded = fold_case(text);
+        self.secrets.iter().any(|secret| {
+            if secret.matches_inside_text() {
+                folded.contains(&secret.folded)
+            } else {
+                folded == secret.folded
+            }
         })
     }
 
     /// Replaces each secret in a string with `REDACTED`, except those shorter than
-    /// `MIN_SECRET_BYTES`.
+    /// `MIN_SECRET_BYTES`. Secrets that overlap are replaced together.
     pub fn redact(&self, text: &str) -> String {
-        let (mut text, mut lowercase) = (text.to_owned(), text.to_ascii_lowercase());
-        for secret in self.secrets.iter().filter(|secret| secret.text.len() >= MIN_SECRET_BYTES) {
-            let (mut redacted, mut end) = (String::new(), 0);
-            for offset in secret.offsets(&text, &lowercase) {
-                redacted.extend([&text[end..offset], REDACTED]);
-                end = offset + secret.text.len();
-            }
-            if end > 0 {
-                text = redacted + &text[end..];
-                lowercase = text.to_ascii_lowercase();
-            }
+        let mut matches = self.folded_matches(text).into_iter().peekable();
+        if matches.peek().is_none() {
+            return text.to_owned();
         }
-        text
+        let (mut redacted, mut offset, mut secret_end) = (String::new(), 0, 0);
+        for character in text.chars() {
+            // Folding changes the length of some characters.
+            let end = offset + fold_character(character).map(char::len_utf8).sum::<usize>();
+            while let Some(found) = matches.next_if(|found| found.start < end) {
+                if found.start >= secret_end {
+                    redacted.push_str(REDACTED);
+                }
+                secret_end = secret_end.max(found.end);
+            }
+            if offset >= secret_end {
+                redacted.push(character);
+            }
+            offset = end;
+        }
+        redacted
+    }
+
+    /// Returns the byte ranges of the secrets in `fold_case(text)`, ordered by their start.
+    fn folded_matches(&self, text: &str) -> Vec<Range<usize>> {
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let folded = fold_case(text);
+        let secrets = self.secrets.iter().filter(|secret| secret.matches_inside_text());
+        let mut matches: Vec<Range<usize>> = secrets
+            .flat_map(|secret| folded.match_indices(&secret.folded))
+            .map(|(start, found)| start..start + found.len())
+            .collect();
+        matches.sort_unstable_by_key(|found| found.start);
+        matches
     }
 
     /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
@@ -156,6 +173,20 @@ impl Redaction {
             ..error
         }
     }
+}
+
+/// Returns the same string for a text and for its upper and lower case.
+fn fold_case(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_uppercase();
+    }
+    text.chars().flat_map(fold_character).collect()
+}
+
+/// One conversion is not enough: `ς` and `σ` share only their upper case, and `ẞ` and `ß` only their
+/// lower case.
+fn fold_character(character: char) -> impl Iterator<Item = char> {
+    character.to_lowercase().flat_map(char::to_uppercase)
 }
 
 /// Returns the Rust, Python, JSON, shell and SQL escaped forms of a string that differ from the
@@ -205,17 +236,41 @@ mod tests {
         assert!(Redaction::of([&Value::str("plain")], &Vault::default()).is_empty());
     }
 
+    fn redaction_of(secrets: &[&str]) -> Redaction {
+        let secrets: Vec<Value> =
+            secrets.iter().map(|text| Value::str(text).into_secret()).collect();
+        Redaction::of(&secrets, &Vault::default())
+    }
+
     #[test]
-    fn long_secrets_are_redacted_in_any_letter_case() {
-        let secrets = ["Hunter2-é-x", "Admin"].map(|text| Value::str(text).into_secret());
-        let redaction = Redaction::of(&secrets, &Vault::default());
-        assert!(
-            redaction.contains_secret("CAP_HUNTER2-é-X") && !redaction.contains_secret("admin")
-        );
-        assert_eq!(
-            redaction.redact("Ä hunter2-é-xHUNTER2-é-X, Admin and ADMIN"),
-            "Ä (sensitive)(sensitive), (sensitive) and ADMIN"
-        );
+    fn secrets_are_redacted_in_any_letter_case() {
+        for secret in ["Hunter2-x", "s3Cr", "Пароль", "Straße-é", "İzmir", "ΟΔΟΣ-οδος"]
+        {
+            let redaction = redaction_of(&[secret]);
+            for form in [secret.to_owned(), secret.to_uppercase(), secret.to_lowercase()] {
+                // The letters before the secret change their length with their case.
+                let text = format!("ŉ ı CAP_{form}{form} é");
+                assert!(redaction.contains_secret(&text), "{text}");
+                assert_eq!(redaction.redact(&text), "ŉ ı CAP_(sensitive)(sensitive) é");
+            }
+        }
+        assert!(redaction_of(&["aBc"]).contains_secret("ABC"));
+    }
+
+    #[test]
+    fn every_letter_folds_like_its_other_cases() {
+        let has_case = |c: &char| !c.to_lowercase().eq(c.to_uppercase());
+        for letter in ('\0'..='\u{1ffff}').filter(has_case).map(String::from) {
+            for form in [letter.to_uppercase(), letter.to_lowercase()] {
+                assert_eq!(fold_case(&form), fold_case(&letter), "{letter}");
+            }
+        }
+    }
+
+    #[test]
+    fn no_part_of_overlapping_secrets_stays_visible() {
+        let redaction = redaction_of(&["long-secret-ab", "ab-other", "secret", "sens"]);
+        assert_eq!(redaction.redact("<long-secret-ab-other>"), "<(sensitive)>");
     }
 
     #[test]
