@@ -407,6 +407,11 @@
   keys: ["*.failed_modules*", "*.ansible_facts"]
   failing: true
   reason: engine runs no other module for facts.
+- module: "gather_facts"
+  case: 2
+  keys: ["*.failed"]
+  fails: ansible
+  reason: With `parallel`, ansible-core gives its job a time limit of 0 whatever `gather_timeout` is, so it fails on a busy host.
 - module: "cron"
   case: 9
   keys: ["first.envs", "first.jobs", "first.state"]
