@@ -2,6 +2,7 @@
 
 pub mod arguments;
 pub mod byte_text;
+mod caseless;
 pub mod change;
 mod compat;
 pub mod hash_map;

@@ -1,5 +1,9 @@
 //! Items for this project's other crates. They may change in any release.
 
+pub mod caseless {
+    pub use crate::caseless::*;
+}
+
 pub mod name_service {
     pub use crate::name_service::*;
 }

@@ -2,8 +2,8 @@
 
 use super::Vault;
 use crate::diagnostic::Diagnostic;
+use protocol::unstable::caseless;
 use protocol::value::{Value, python_quoted};
-use std::ops::Range;
 
 /// The placeholder for a redacted secret.
 pub const REDACTED: &str = "(sensitive)";
@@ -14,7 +14,7 @@ const MIN_SECRET_BYTES: usize = 4;
 const MIN_LINE_BYTES: usize = 8;
 
 /// A set of secrets, including the escaped forms in which messages may quote them. They match in
-/// any letter case, because modules and programs change the case of some values.
+/// any letter case.
 #[derive(Debug, Default)]
 pub struct Redaction {
     secrets: Vec<Secret>,
@@ -28,7 +28,7 @@ struct Secret {
 
 impl Secret {
     fn new(text: String) -> Secret {
-        Secret { folded: fold_case(&text), text }
+        Secret { folded: caseless::fold(&text), text }
     }
 
     fn matches_inside_text(&self) -> bool {
@@ -106,7 +106,7 @@ impl Redaction {
         if self.is_empty() {
             return false;
         }
-        let folded = fold_case(text);
+        let folded = caseless::fold(text);
         self.secrets.iter().any(|secret| {
             if secret.matches_inside_text() {
                 folded.contains(&secret.folded)
@@ -119,41 +119,8 @@ impl Redaction {
     /// Replaces each secret in a string with `REDACTED`, except those shorter than
     /// `MIN_SECRET_BYTES`. Secrets that overlap are replaced together.
     pub fn redact(&self, text: &str) -> String {
-        let mut matches = self.folded_matches(text).into_iter().peekable();
-        if matches.peek().is_none() {
-            return text.to_owned();
-        }
-        let (mut redacted, mut offset, mut secret_end) = (String::new(), 0, 0);
-        for character in text.chars() {
-            // Folding changes the length of some characters.
-            let end = offset + fold_character(character).map(char::len_utf8).sum::<usize>();
-            while let Some(found) = matches.next_if(|found| found.start < end) {
-                if found.start >= secret_end {
-                    redacted.push_str(REDACTED);
-                }
-                secret_end = secret_end.max(found.end);
-            }
-            if offset >= secret_end {
-                redacted.push(character);
-            }
-            offset = end;
-        }
-        redacted
-    }
-
-    /// Returns the byte ranges of the secrets in `fold_case(text)`, ordered by their start.
-    fn folded_matches(&self, text: &str) -> Vec<Range<usize>> {
-        if self.is_empty() {
-            return Vec::new();
-        }
-        let folded = fold_case(text);
         let secrets = self.secrets.iter().filter(|secret| secret.matches_inside_text());
-        let mut matches: Vec<Range<usize>> = secrets
-            .flat_map(|secret| folded.match_indices(&secret.folded))
-            .map(|(start, found)| start..start + found.len())
-            .collect();
-        matches.sort_unstable_by_key(|found| found.start);
-        matches
+        caseless::replace(text, secrets.map(|secret| &*secret.folded), REDACTED)
     }
 
     /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
@@ -173,20 +140,6 @@ impl Redaction {
             ..error
         }
     }
-}
-
-/// Returns the same string for a text and for its upper and lower case.
-fn fold_case(text: &str) -> String {
-    if text.is_ascii() {
-        return text.to_ascii_uppercase();
-    }
-    text.chars().flat_map(fold_character).collect()
-}
-
-/// One conversion is not enough: `ς` and `σ` share only their upper case, and `ẞ` and `ß` only their
-/// lower case.
-fn fold_character(character: char) -> impl Iterator<Item = char> {
-    character.to_lowercase().flat_map(char::to_uppercase)
 }
 
 /// Returns the Rust, Python, JSON, shell and SQL escaped forms of a string that differ from the
@@ -255,16 +208,6 @@ mod tests {
             }
         }
         assert!(redaction_of(&["aBc"]).contains_secret("ABC"));
-    }
-
-    #[test]
-    fn every_letter_folds_like_its_other_cases() {
-        let has_case = |c: &char| !c.to_lowercase().eq(c.to_uppercase());
-        for letter in ('\0'..='\u{1ffff}').filter(has_case).map(String::from) {
-            for form in [letter.to_uppercase(), letter.to_lowercase()] {
-                assert_eq!(fold_case(&form), fold_case(&letter), "{letter}");
-            }
-        }
     }
 
     #[test]

@@ -7,6 +7,7 @@
 use super::encoding::MASK;
 use super::encoding::{digest, to_path};
 use super::model::Ledger;
+use protocol::unstable::caseless;
 use protocol::value::Value;
 use protocol::wire::Secrets;
 use std::collections::HashMap;
@@ -19,7 +20,7 @@ const MIN_SECRET_BYTES: usize = 4;
 /// as secret.
 #[derive(Debug, Clone, Default)]
 pub struct TaskSecrets {
-    /// Longest first. `None` if the controller did not list any.
+    /// Case-folded. `None` if the controller did not list any.
     texts: Option<Vec<String>>,
     is_no_log: bool,
     hides_diff: bool,
@@ -27,8 +28,8 @@ pub struct TaskSecrets {
 
 impl From<Secrets> for TaskSecrets {
     fn from(Secrets { mut texts, is_no_log, hides_diff }: Secrets) -> TaskSecrets {
-        if let Some(texts) = &mut texts {
-            texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
+        for text in texts.iter_mut().flatten() {
+            *text = caseless::fold(text);
         }
         TaskSecrets { texts, is_no_log, hides_diff }
     }
@@ -44,11 +45,14 @@ impl TaskSecrets {
     /// Returns the secrets in a name. A whole path that was rendered from another secret is left
     /// out.
     fn secrets_in(&self, name: &str) -> Vec<&str> {
+        let Some(texts) = self.texts.as_ref().filter(|texts| !texts.is_empty()) else {
+            return Vec::new();
+        };
+        let name = caseless::fold(name);
         let occurs = |text: &&str| {
             if text.len() < MIN_SECRET_BYTES { *text == name } else { name.contains(text) }
         };
-        let found: Vec<&str> =
-            self.texts.iter().flatten().map(String::as_str).filter(occurs).collect();
+        let found: Vec<&str> = texts.iter().map(String::as_str).filter(occurs).collect();
         found
             .iter()
             .copied()
@@ -60,19 +64,18 @@ impl TaskSecrets {
     }
 
     pub(super) fn mask(&self, name: &str) -> String {
-        self.secrets_in(name)
-            .into_iter()
-            .fold(name.to_owned(), |name, secret| name.replace(secret, MASK))
+        caseless::replace(name, self.secrets_in(name), MASK)
     }
 
     /// Returns true if `piece` is a substring of a secret.
     pub(super) fn any_contains(&self, piece: &str) -> bool {
-        self.texts.iter().flatten().any(|secret| secret.contains(piece))
+        let piece = caseless::fold(piece);
+        self.texts.iter().flatten().any(|secret| secret.contains(&piece))
     }
 
     /// Returns true if a value is known to contain no secret.
     pub(super) fn is_public(&self, value: &Value) -> bool {
-        let text = value.to_string();
+        let text = caseless::fold(&value.to_string());
         !self.is_no_log
             && self
                 .texts
@@ -82,13 +85,9 @@ impl TaskSecrets {
 
     /// Returns the components of a path from the first to the last that overlaps a secret.
     pub(super) fn secret_components_in(&self, path: &str) -> Option<String> {
-        let spans = self
-            .secrets_in(path)
-            .into_iter()
-            .flat_map(|secret| path.match_indices(secret.trim_matches('/')));
-        let (start, end) = spans
-            .map(|(at, text)| (at, at + text.len()))
-            .reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)))?;
+        let secrets = self.secrets_in(path).into_iter().map(|secret| secret.trim_matches('/'));
+        let ranges = caseless::find(path, secrets);
+        let (start, end) = (ranges.first()?.start, ranges.last()?.end);
         let start = path[..start].rfind('/').map_or(0, |slash| slash + 1);
         let end = path[end..].find('/').map_or(path.len(), |slash| end + slash);
         Some(path[start..end].to_owned())
@@ -187,5 +186,15 @@ mod tests {
         );
         assert_eq!(secrets.secret_components_in("/srv/xab/cd==").as_deref(), Some("xab/cd=="));
         assert_eq!(secrets.secret_components_in("/srv/other"), None);
+    }
+
+    #[test]
+    fn a_secret_is_hidden_after_a_module_has_changed_its_case() {
+        let secrets = TaskSecrets::from(Secrets::new(["Große-T0ken"].into_iter(), false));
+        let path = "/etc/ŉ/repo-große-t0ken.sources";
+        assert_eq!(secrets.mask(path), "/etc/ŉ/repo-(sensitive).sources");
+        assert_eq!(secrets.secret_components_in(path).as_deref(), Some("repo-große-t0ken.sources"));
+        assert!(secrets.any_contains("GROSSE"));
+        assert!(!secrets.is_public(&Value::str("GROSSE-T0KEN")));
     }
 }
