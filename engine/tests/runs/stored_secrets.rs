@@ -123,4 +123,7 @@ fn a_path_with_a_secret_is_checked_and_pruned_without_showing_it() {
     let apply = project.run(0, "apply --yes -v plan.json");
     assert!(![plan, apply, project.lines("plan.json").concat()].concat().contains(SECRET));
     assert_eq!(std::fs::read_dir(project.path("out")).unwrap().count(), 1);
+    assert!(!project.state_contains(SECRET));
+    let undo = project.run(0, "undo --check -i hosts --project shop");
+    assert!(undo.contains("Cannot be undone") && !undo.contains(SECRET), "{undo}");
 }

@@ -41,6 +41,12 @@ impl Project {
             .collect()
     }
 
+    /// Returns true if any file that `engine` has stored contains this text.
+    pub(crate) fn state_contains(&self, text: &str) -> bool {
+        let mut grep = std::process::Command::new("grep");
+        grep.args(["-rqFe", text]).arg(self.path(".state")).status().unwrap().success()
+    }
+
     /// Runs `engine` with space-separated arguments, asserts its exit code, and returns its
     /// standard error and output.
     #[track_caller]

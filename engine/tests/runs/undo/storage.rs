@@ -4,12 +4,6 @@ use super::{
     APPLY, UNDO, apply_conf, conf_contents, conf_task, project, run_ids, store_contains,
     undo_store_paths, write_playbook,
 };
-use crate::support::project::Project;
-
-fn state_contains(project: &Project, text: &str) -> bool {
-    let mut grep = std::process::Command::new("grep");
-    grep.args(["-rq", text]).arg(project.path(".state")).status().unwrap().success()
-}
 
 #[test]
 fn edits_of_one_file_keep_one_copy() {
@@ -63,7 +57,7 @@ fn any_vault_password_of_the_run_restores_a_secret_file() {
     let plan = project.run(0, "undo -i hosts --vault-id theirs --out .state/undo.json");
     project.run(0, "apply .state/undo.json --vault-id theirs");
     assert_eq!(conf_contents(&project), ["first-token", "first-token"]);
-    assert!(!plan.contains("-token") && !state_contains(&project, "-token"), "{plan}");
+    assert!(!plan.contains("-token") && !project.state_contains("-token"), "{plan}");
 }
 
 #[test]
@@ -81,7 +75,7 @@ fn copies_and_output_of_a_secret_file_are_not_stored() {
         ];
         write_playbook(&project, "", &tasks);
         project.run(3, &format!("{APPLY}{option}"));
-        assert!(!state_contains(&project, "hidden-token"));
+        assert!(!project.state_contains("hidden-token"));
         project.write("ready", "");
         if !option.is_empty() {
             assert!(project.run(3, &format!("{APPLY} --resume")).contains("vault password"));
@@ -106,5 +100,5 @@ fn a_backup_is_encrypted_once_a_later_task_reveals_its_secret() {
     project.run(0, &format!("{APPLY} --vault-id password"));
     let output = project.run(0, &format!("{UNDO} --vault-id password"));
     assert_eq!(conf_contents(&project), ["token=old-token", "by hand"]);
-    assert!(!output.contains("old-token") && !state_contains(&project, "old-token"), "{output}");
+    assert!(!output.contains("old-token") && !project.state_contains("old-token"), "{output}");
 }

@@ -31,7 +31,7 @@ use protocol::hash_map::HashMap;
 use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
 use protocol::protection::Protection;
-use protocol::wire::{Completion, Permission};
+use protocol::wire::{Completion, Permission, Secrets};
 use remote::unstable::run_request;
 use search::LedgerOrphans;
 use std::collections::HashSet;
@@ -404,6 +404,7 @@ impl<'a> HostPruner<'a> {
             owner
         });
         request.access_backup_id = run.lockout_rollback_id(connection);
+        request.secrets = Secrets::new(ledger.secrets_in(orphans), false);
         run.keep_undo_data(self.host, Default::default(), &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {

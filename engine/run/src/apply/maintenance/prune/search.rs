@@ -34,6 +34,18 @@ pub(super) struct LedgerOrphans {
     pub(super) roles: BTreeSet<String>,
 }
 
+impl LedgerOrphans {
+    /// Returns the secrets that the ledger has masked in the labels of these orphans. Other secrets
+    /// are left out, because a resource that matched one by chance would get no undo data.
+    pub(super) fn secrets_in<'a>(&'a self, orphans: &'a [Orphan]) -> impl Iterator<Item = &'a str> {
+        self.redactor.secret_strings().filter(|secret| {
+            orphans
+                .iter()
+                .any(|orphan| orphan.change_name.contains(secret) && !orphan.label.contains(secret))
+        })
+    }
+}
+
 impl Run {
     /// Returns a host's orphans. If the run was incomplete there, they are only the access
     /// whose play the host has finished. A ledger that cannot be read fails the host.
