@@ -1093,6 +1093,11 @@
   case: 10
   keys: ["second.changed"]
   reason: While ufw is inactive, Ansible reports `logging` as changed on every run.
+- module: "community.general.ufw"
+  case: 12
+  keys: ["*.failed"]
+  fails: ansible
+  reason: ufw names its backups after the current second, so Ansible's reset fails within a second of another.
 - module: "community.docker.docker_host_info"
   keys: ["*.host_info.ID", "*.SystemTime", "*.NGoroutines", "*.NFd", "*.Status", "*.ImageID", "*.EndpointID", "*.NetworkID", "*.CreatedAt", "*.disk_usage.Volumes.*"]
   reason: IDs and times differ between Docker daemons; volumes are unordered.
@@ -1352,6 +1357,48 @@
   keys: ["*.failed", "host", "plan"]
   fails: engine
   reason: Like the kernel, engine does not follow other users' symlinks in a directory such as /tmp; ansible-core changes the target's owner.
+# Test hosts share the machine's kernel. The next seven cases differ only if its `fs.protected_symlinks` is off.
+- module: "lineinfile"
+  table: links
+  case: 0
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
+  reason: engine never follows another user's symlink in a directory such as /tmp; ansible-core leaves that to the kernel.
+- module: "replace"
+  table: links
+  case: 5
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
+  reason: engine never follows another user's symlink in a directory such as /tmp; ansible-core leaves that to the kernel.
+- module: "blockinfile"
+  table: links
+  case: 6
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
+  reason: engine never follows another user's symlink in a directory such as /tmp; ansible-core leaves that to the kernel.
+- module: "slurp"
+  table: links
+  case: 7
+  keys: ["*.failed", "plan"]
+  fails: engine
+  reason: engine never follows another user's symlink in a directory such as /tmp; ansible-core leaves that to the kernel.
+- module: "stat"
+  table: links
+  case: 8
+  keys: ["*.failed", "plan"]
+  fails: engine
+  reason: engine never follows another user's symlink in a directory such as /tmp; ansible-core leaves that to the kernel.
+- module: "copy"
+  table: links
+  case: 12
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
+  reason: engine never follows another user's symlink in a directory such as /tmp; ansible-core leaves that to the kernel.
+- module: "assemble"
+  table: links
+  case: 10
+  keys: ["*.gid", "*.group", "*.owner", "*.uid", "*.mode", "host"]
+  reason: Both replace the symlink. ansible-core gives the new file the owner and mode of the target, which engine does not follow.
 - module: "community.general.ini_file"
   table: links
   case: 9
