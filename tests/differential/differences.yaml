@@ -1005,7 +1005,7 @@
   keys: ["*.stderr*"]
   reason: engine asks the server for warnings and errors, not for notices.
 - module: "*"
-  keys: ["after.*NetworkManager-dispatcher.service*", "after.*systemd-hostnamed.service*", "after.*polkit.service*", "after.*podman.service*"]
+  keys: ["after.*NetworkManager-dispatcher.service*", "after.*systemd-hostnamed.service*", "after.*polkit.service*"]
   reason: These services start on demand, and keep running for a while afterwards.
 - module: "containers.podman.*"
   keys: ["*.podman_systemd.*"]

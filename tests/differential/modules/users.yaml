@@ -53,7 +53,8 @@ cases:
   - {_module: package, name: cron, state: absent}
   - {_module: expect, command: id -un, responses: {x: y}}
   - {_module: package_facts, _look: "true"}
-  - {_module: service_facts, _look: "true"}
+  # Ansible's `timezone` has started these services, and they run for a while afterwards.
+  - {_module: service_facts, _before: systemctl stop systemd-timedated polkit, _look: "true"}
   - {_module: mount_facts, _look: "true"}
   - {_module: setup, gather_subset: ["!all", "!min", user], _look: "true"}
   - {_module: ping, data: x}

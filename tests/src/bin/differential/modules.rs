@@ -221,6 +221,9 @@ fn run_table(
     // tables.
     let firewalld = if hosts.kind() == Kind::Firewalld { "" } else { "firewalld" };
     hosts.sh(host, &format!("mkdir -p /root/.cache; systemctl disable -q --now {firewalld} ufw supervisor 2>/dev/null; true"));
+    // Podman's service writes to its storage when it exits, five seconds after the boot. That would
+    // look like a task's change.
+    hosts.sh(host, "! systemctl is-active -q podman.service || systemctl stop podman.service");
     if !table.one_time_setup.is_empty() {
         let output = hosts
             .run(host, &format!("exec 2>&1; set -e; cd /root/files\n{}", table.one_time_setup))?;
