@@ -6,6 +6,8 @@ pub(crate) mod defaults;
 mod directory;
 pub(crate) mod invocation;
 pub(crate) mod packages;
+pub(crate) mod source_file;
+pub(crate) mod template;
 
 use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
@@ -157,4 +159,8 @@ pub(crate) fn argument_diagnostic(ctx: &TaskContext<'_>, error: ArgumentError) -
 pub(crate) fn without_omitted(mut map: Map) -> Map {
     map.retain(|_, value| value.as_str() != Some(OMIT));
     map
+}
+
+fn string_argument(args: &Map, name: &str) -> String {
+    args.get(name).map(|v| v.reveal().to_string()).unwrap_or_default()
 }

@@ -3,7 +3,8 @@
 use super::attributes::{MAX_SHOWN_BYTES, RenderedArgument};
 use super::{unknown_input, variables};
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::content::{find_source_file, render_template_file};
+use crate::apply::module::arguments::source_file::find_source_file;
+use crate::apply::module::arguments::template::render_template_file;
 use crate::declarations::FileContent;
 use crate::vars::HostScope;
 use language::confinement::{self, Identity, IdentityBuilder};

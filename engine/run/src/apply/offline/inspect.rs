@@ -4,7 +4,7 @@
 use super::{render_arguments_leniently, resources};
 use crate::apply::action::argument_spec;
 use crate::apply::context::{TaskContext, step_scope};
-use crate::apply::module::arguments::content::template_input;
+use crate::apply::module::arguments::template::template_input;
 use crate::apply::module::subject::module_may_change_host;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;

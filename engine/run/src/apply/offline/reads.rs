@@ -3,7 +3,7 @@
 
 use super::variables::add_current_value;
 use crate::apply::context::TaskContext;
-use crate::apply::module::arguments::content::find_source_file;
+use crate::apply::module::arguments::source_file::find_source_file;
 use crate::vars::{HostScope, MAGIC, fact_names};
 use language::confinement::{Identity, IdentityBuilder};
 use language::locks::lock;

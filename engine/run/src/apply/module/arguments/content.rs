@@ -1,12 +1,13 @@
 //! Prepares modules that upload content from the controller: `copy`, `template`, `unarchive`,
 //! `script`, `binary`, `uri`.
 
-use super::{argument_diagnostic, directory};
+use super::source_file::{FileMetadata, find_source_file};
+use super::template::render_template_file;
+use super::{argument_diagnostic, directory, string_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::ContentDisplay;
 use crate::apply::module::placeholder::is_public_content;
-use crate::apply::run::redaction::{Redactor, with_kubernetes_secrets_marked};
-use crate::explain::Input;
+use crate::apply::run::redaction::with_kubernetes_secrets_marked;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned::PathLookup;
@@ -16,7 +17,6 @@ use protocol::arguments::{ArgumentError, FromValue};
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, Value};
 use std::io::Read;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// The module to call and its arguments, or the reason why they are not available.
@@ -196,51 +196,6 @@ fn mark_content_secret(name: &str, args: &mut Map) {
     }
 }
 
-/// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
-/// searched, along with their `subdirectory` (`files` or `templates`).
-pub(crate) fn find_source_file(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    subdirectory: &str,
-    name: &str,
-) -> Result<PathBuf> {
-    let home = name
-        .strip_prefix("~/")
-        .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
-    let requested_path = home.unwrap_or_else(|| PathBuf::from(name));
-    let directories = scope.search_path(subdirectory);
-    let found = match planned::first_existing(
-        directories.iter().map(|dir| dir.join(&requested_path)).chain([requested_path.clone()]),
-        false,
-    ) {
-        PathLookup::There(path)
-            if planned::content(&path).is_ok_and(|content| content.is_none())
-                && planned::is_changed_below(&path) =>
-        {
-            let reason = format!("the contents of {}, which earlier tasks change", path.display());
-            return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
-        }
-        PathLookup::There(path) => Some(path),
-        PathLookup::Missing => None,
-        PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
-    };
-    found.ok_or_else(|| {
-        let location = ctx.task.action.args.iter().find(|(k, _)| k == "src").map_or(&ctx.task.action.place, |(_, n)| n.place());
-        let noun = if subdirectory == "templates" { "template" } else { "file" };
-        let error = Diagnostic::input(format!("{noun} `{name}` does not exist")).at(location);
-        let similar_name = directories.iter().find_map(|dir| language::files::similar_file_name(&dir.join(&requested_path)));
-        let mut error = error.note(format!("looked on the controller, in {}", language::files::format_path_list(&directories)));
-        error.hints.extend(similar_name.map(|similar_name| format!("did you mean `{similar_name}`?")));
-        let module = playbook::short_name(&ctx.task.action.module);
-        if subdirectory == "files" && crate::apply::outcome::no_log::declared_argument(module, "remote_src").is_some() {
-            error = error.hint("if the file is on the host, set `remote_src: true`");
-        }
-        let remote_src_hint = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
-        error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote_src_hint}"));
-        Box::new(error)
-    })
-}
-
 /// For a `form-multipart` body of `uri`, adds the content hash of each controller file that a part
 /// names by `filename`.
 fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
@@ -293,38 +248,6 @@ fn attach_source(ctx: &TaskContext<'_>, args: &mut Map, source: &str, path: &Pat
     }
     args.shift_remove("src");
     Ok(uploader.any_encrypted)
-}
-
-/// The mode, owner and modification time of a file on the controller.
-struct FileMetadata {
-    mode: u32,
-    uid: u32,
-    mtime: i64,
-}
-
-impl FileMetadata {
-    fn of(path: &Path) -> Result<FileMetadata> {
-        match std::fs::metadata(path) {
-            Ok(metadata) => Ok(FileMetadata {
-                mode: planned::unstable::mode(path)
-                    .unwrap_or(metadata.permissions().mode() & 0o7777),
-                uid: metadata.uid(),
-                mtime: metadata.mtime(),
-            }),
-            // The file exists only in the plan. It will be owned by the user who runs the plan.
-            Err(_) if matches!(planned::content(path), Ok(Some(_))) => {
-                let now = std::time::SystemTime::now()
-                    .duration_since(std::time::UNIX_EPOCH)
-                    .map_or(0, |d| d.as_secs());
-                Ok(FileMetadata {
-                    mode: planned::unstable::mode(path).unwrap_or(0o644),
-                    uid: rustix::process::geteuid().as_raw(),
-                    mtime: now.cast_signed(),
-                })
-            }
-            Err(error) => Err(file_read_error(path, &error)),
-        }
-    }
 }
 
 /// Registers controller files for hosts to download, decrypting them if needed.
@@ -436,99 +359,6 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
     Ok(ModuleCall::Ready { module: "copy".into(), args, display })
 }
 
-/// Returns the scope for the template `source`, found at `path`, with the variables that only
-/// template files have.
-fn template_scope(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    source: &str,
-    path: &Path,
-    args: &Map,
-) -> Result<HostScope> {
-    let mut locals = Map::default();
-    let absolute_path =
-        std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
-    for (name, value) in [
-        ("template_path", absolute_path.clone()),
-        ("template_fullpath", absolute_path),
-        ("template_destpath", string_argument(args, "dest")),
-    ] {
-        locals.insert(name.into(), value.into());
-    }
-    if let Some(dest) = args.get("dest").filter(|dest| dest.first_unknown().is_some()) {
-        locals.insert("template_destpath".into(), dest.clone());
-    }
-    if language::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
-        locals.insert(
-            "ansible_managed".into(),
-            language::template::ansible_managed(source, path).into(),
-        );
-    }
-    let metadata = FileMetadata::of(path)?;
-    locals.insert("template_uid".into(), language::unstable::user_name(metadata.uid).into());
-    locals.insert("template_mtime".into(), metadata.mtime.into());
-    locals.insert(
-        "template_host".into(),
-        rustix::system::uname().nodename().to_string_lossy().into_owned().into(),
-    );
-    let now = std::time::SystemTime::now()
-        .duration_since(std::time::UNIX_EPOCH)
-        .map_or(0, |d| d.as_secs());
-    let now =
-        if ctx.run.mode.predicts_apply() { Value::unknown("the current time") } else { now.into() };
-    locals.insert("template_run_date".into(), now);
-    Ok(scope.with_locals(locals))
-}
-
-/// Returns the file of a `template` task as an input for `engine explain`, and the scope in which it
-/// is rendered.
-pub(crate) fn template_input(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    mut args: Map,
-) -> Result<(Input, HostScope)> {
-    let source = string_argument(&args, "src");
-    let path = find_source_file(ctx, scope, "templates", &source)?;
-    let file = ctx.run.templates.vault().read_source(&path)?;
-    let scope = template_scope(ctx, scope, &source, &path, &args)?;
-    Ok((Input::File(file, take_template_options(ctx, &mut args)?), scope))
-}
-
-/// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
-/// Returns the result and, if it is unknown or secret but may be shown in part, a version with
-/// placeholders and redactions.
-pub(crate) fn render_template_file(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    source: &str,
-    path: &Path,
-    args: &mut Map,
-) -> Result<(Value, Option<Text>)> {
-    let text = ctx.run.templates.vault().read_source(path)?;
-    let scope = template_scope(ctx, scope, source, path, args)?;
-    let options = take_template_options(ctx, args)?;
-    let rendered = ctx.run.templates.render_file(&text, &options, &scope.template_scope())?;
-    if !scope.hidden && rendered.has_secret() {
-        ctx.run.host_secrets.remember_values(
-            ctx.host,
-            &Redactor::for_secret_parts([&rendered], ctx.run.templates.vault()),
-        );
-    }
-    let is_unknown = rendered.first_unknown().is_some();
-    let may_render_partially = (is_unknown && !ctx.run.mode.is_apply() || rendered.has_secret())
-        && !scope.hidden
-        && !text.is_secret();
-    let partial_text = if may_render_partially {
-        ctx.run.templates.render_file_with_gaps(&text, &options, &scope.template_scope())
-    } else {
-        None
-    };
-    Ok((
-        if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered },
-        partial_text,
-    ))
-}
-
 /// `k8s`: if `src` names a file in the role's or playbook's `files` directory, loads it as the
 /// definition. Any other `src` is a path on the host.
 fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
@@ -607,41 +437,6 @@ fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map
     }
     args.insert("definition".into(), Value::list(definitions));
     Ok(())
-}
-
-fn string_argument(args: &Map, name: &str) -> String {
-    args.get(name).map(|v| v.reveal().to_string()).unwrap_or_default()
-}
-
-/// Removes the Jinja options from the arguments of `template` and returns them.
-fn take_template_options(
-    ctx: &TaskContext<'_>,
-    args: &mut Map,
-) -> Result<Vec<(&'static str, String)>> {
-    let mut options = Vec::new();
-    for name in ["trim_blocks", "lstrip_blocks"] {
-        if let Some(value) = args.shift_remove(name) {
-            let flag = bool::from_value(&value).map_err(|reason| {
-                Diagnostic::input(format!("`{name}` {reason}")).at(&ctx.task.action.place)
-            })?;
-            options.push((name, flag.to_string()));
-        }
-    }
-    let strings = [
-        "block_start_string",
-        "block_end_string",
-        "variable_start_string",
-        "variable_end_string",
-        "comment_start_string",
-        "comment_end_string",
-        "newline_sequence",
-    ];
-    for name in strings {
-        if let Some(value) = args.shift_remove(name) {
-            options.push((name, value.reveal().to_string()));
-        }
-    }
-    Ok(options)
 }
 
 /// Prepares `script`: looks up the first word of its command line as a controller file, and adds
