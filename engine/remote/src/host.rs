@@ -116,11 +116,11 @@ impl Host {
         }
         request.announces_change = request.is_live() && self.must_announce_change(shared, &agent);
         // These handlers become pending if the request changes something.
-        shared.pending_handlers.record(&agent, &request.notified_handlers);
+        shared.pending_handlers.record(&agent, &request.notifications.handlers);
         if request.is_live()
             && (request.step.is_some()
-                || request.record.is_some()
-                || !request.notified_handlers.is_empty())
+                || request.recording.task.is_some()
+                || !request.notifications.handlers.is_empty())
         {
             shared.logins.record(&agent, &self.connection, user);
         }

@@ -4,6 +4,8 @@
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
+// The compiler follows every nested future of a task to prove that it is `Send`.
+#![recursion_limit = "256"]
 
 pub mod apply;
 mod compat;

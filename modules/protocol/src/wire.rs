@@ -20,7 +20,8 @@ pub use encoded::Encoded;
 pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier};
 pub use live_output::{LiveOutput, OutputLines};
 pub use request::{
-    Inspection, LedgerQuery, Mode, Operation, Permission, Request, Secrets, Session,
+    Inspection, LedgerQuery, LockoutProtection, Mode, Notifications, Operation, Permission,
+    Planning, ProcessSettings, Recording, Request, Secrecy, Secrets, Session,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

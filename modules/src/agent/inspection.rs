@@ -16,9 +16,9 @@ pub(super) fn answer(
     inspection: &Inspection,
     timeout: Option<Duration>,
 ) -> Response {
-    host.begin_module_run(false, request.environment.clone());
-    host.set_python_candidates(request.python_candidates.clone());
-    host.secret = request.has_secrets;
+    host.begin_module_run(false, request.process.environment.clone());
+    host.set_python_candidates(request.process.python_candidates.clone());
+    host.secret = request.secrecy.has_secrets;
     if let Some(timeout) = timeout {
         host.set_timeout(timeout);
     }

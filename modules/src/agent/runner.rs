@@ -139,18 +139,18 @@ pub(super) fn process_messages(
                 ))
             }
             ToAgent::Run(request) => {
-                if request.renews_session {
+                if request.process.renews_session {
                     renewed.renew(events, jobs, &mut waiting);
                     if children.is_shutting_down() {
                         return;
                     }
                 }
                 host::unstable::enter_session(
-                    request.session.as_deref().or(renewed.session.as_deref()),
+                    request.process.session.as_deref().or(renewed.session.as_deref()),
                 );
                 announcement::begin_request(request.announces_change);
-                let timeout = (request.timeout_seconds > 0)
-                    .then(|| Duration::from_secs(request.timeout_seconds));
+                let timeout = (request.process.timeout_seconds > 0)
+                    .then(|| Duration::from_secs(request.process.timeout_seconds));
                 let _ = events.send(Event::Started(RunningStep {
                     id: request.id,
                     module: request.module.clone(),
@@ -158,7 +158,7 @@ pub(super) fn process_messages(
                     started_at: Instant::now(),
                 }));
                 let (queue_position, live) = (request.queue_position, request.is_live());
-                if let Some(directory) = &request.directory
+                if let Some(directory) = &request.process.directory
                     && !request.is_for_ledger()
                 {
                     // Another user may not have access to the directory, and then stays in the
@@ -181,16 +181,16 @@ pub(super) fn process_messages(
                     request = request.id,
                     module = request.module,
                     live,
-                    has_secrets = request.has_secrets,
+                    has_secrets = request.secrecy.has_secrets,
                     "running a module"
                 );
                 let (id, event_sender) = (request.id, events.clone());
-                children.report_output(request.live_output, move |lines| {
+                children.report_output(request.process.live_output, move |lines| {
                     // If the receiver is gone, the program is about to be stopped anyway.
                     let _ = event_sender.send(Event::send(FromAgent::Output(id, lines)));
                 });
                 let started = Instant::now();
-                super::log::set_muted(request.has_secrets);
+                super::log::set_muted(request.secrecy.has_secrets);
                 let completion = match &request.operation {
                     protocol::wire::Operation::Inspect(inspection) => {
                         super::inspection::answer(find, &mut host, &request, inspection, timeout)

@@ -7,6 +7,7 @@ use host::files::{Content, DesiredPath, Entry};
 use protocol::messages::{QueuePosition, Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use protocol::wire::ProcessSettings;
 use protocol::wire::{Completion, Mode, Permission, Request};
 use std::io::{PipeReader, PipeWriter};
 use std::path::Path;
@@ -141,8 +142,7 @@ impl FakeController {
         let environment = vec![("E".into(), "env".into())];
         self.send(&ToAgent::Run(Box::new(Request {
             args,
-            environment,
-            timeout_seconds,
+            process: ProcessSettings { environment, timeout_seconds, ..ProcessSettings::default() },
             ..request(module, mode)
         })));
     }

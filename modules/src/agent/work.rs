@@ -23,7 +23,10 @@ use protocol::model::format1::has_unknown_part;
 use protocol::model::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use protocol::wire::{Completion, Mode, Operation, Permission, Request, released};
+use protocol::wire::{
+    Completion, LockoutProtection, Mode, Notifications, Operation, Permission, Planning,
+    ProcessSettings, Recording, Request, Secrecy, released,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -57,12 +60,8 @@ fn run_if_targeted(
     records: &mut RunRecords,
 ) -> Response {
     let targets = request.targets.clone().unwrap_or_default();
-    let planned = Request {
-        mode: request.mode.simulated(),
-        record: None,
-        notified_handlers: Vec::new(),
-        ..request.clone()
-    };
+    let mut planned = simulated(&request);
+    planned.recording.task = None;
     let (mut response, (resources, _)) =
         execute_with_rollback_timer(find, host, planned, timeout, records);
     let is_touched = |target: &&ResourcePattern| {
@@ -97,6 +96,12 @@ fn run_if_targeted(
     Response { met: touched_targets, ..response }
 }
 
+/// Returns a copy of a request that changes nothing, and therefore notifies no handler.
+fn simulated(request: &Request) -> Request {
+    let (mode, notifications) = (request.mode.simulated(), Notifications::default());
+    Request { mode, notifications, ..request.clone() }
+}
+
 /// Handles a request, unless it had already finished in the interrupted run that this one resumes.
 pub(super) fn handle_request(
     find: ModuleLookup,
@@ -111,9 +116,9 @@ pub(super) fn handle_request(
     let is_probe = request.is_probe();
     let permission = std::mem::replace(&mut request.permission, Permission::ReadOnly);
     host.restrict(request.id, permission, std::mem::take(&mut request.protection));
-    records.secrets = std::mem::take(&mut request.secrets).into();
+    records.secrets = std::mem::take(&mut request.secrecy.secrets).into();
     let traits = registry::traits(&request.module);
-    if let Some(recording) = request.undo_recording.take() {
+    if let Some(recording) = request.recording.undo.take() {
         begin_undo_recording(host, recording, &records.secrets, traits);
         record_task_context(host, &request);
     }
@@ -139,7 +144,8 @@ pub(super) fn handle_request(
     } else {
         // Check mode and drift checks produce no plan to review.
         let is_for_review = matches!(request.mode, Mode::Plan { .. });
-        let lacks_step = request.is_live() && request.record.is_some() && request.step.is_none();
+        let lacks_step =
+            request.is_live() && request.recording.task.is_some() && request.step.is_none();
         host.overlay().take_has_been_read();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         let uses_planned_state = is_for_review && host.overlay().take_has_been_read();
@@ -182,7 +188,7 @@ fn run_or_resume(
     if request.targets.is_some() {
         return run_if_targeted(find, host, request, timeout, records);
     }
-    if let Some(description) = request.conditional_task.clone().filter(|_| !live) {
+    if let Some(description) = request.planning.conditional_task.clone().filter(|_| !live) {
         return plan_conditional_task(find, host, request, &description, timeout);
     }
     let Some(step) = request.step.clone() else {
@@ -277,7 +283,7 @@ fn is_still_valid(
         return !finished.touched;
     }
     let plan = host.suspend_plan();
-    host.begin_module_run(false, request.environment.clone());
+    host.begin_module_run(false, request.process.environment.clone());
     let plan_result = run_module(find, host, &request.module, &request.args);
     let changes = host.finish_module_run();
     host.restore_plan(plan);
@@ -310,7 +316,7 @@ fn execute_with_rollback_timer(
             StepEffects::default(),
         );
     }
-    let Some(guard) = request.rollback_timer.clone() else {
+    let Some(guard) = request.lockout.rollback_timer.clone() else {
         return execute_request(find, host, request, timeout, records);
     };
     let id = request.id;
@@ -329,12 +335,8 @@ fn execute_with_rollback_timer(
     };
     let (module, live) = (request.module.clone(), request.is_live());
     let plan = live.then(|| host.suspend_plan());
-    let planned = Request {
-        mode: request.mode.simulated(),
-        record: request.record.clone().filter(|_| !live),
-        notified_handlers: Vec::new(),
-        ..request.clone()
-    };
+    let mut planned = simulated(&request);
+    planned.recording.task.take_if(|_| live);
     let (response, effects) = execute_request(find, host, planned, timeout, records);
     plan.into_iter().for_each(|plan| host.restore_plan(plan));
     let changes = response.changes.clone();
@@ -380,26 +382,23 @@ fn execute_request(
         mode,
         module,
         args,
-        environment,
-        python_candidates,
-        notified_handlers,
-        notifier,
-        handler_owner,
-        has_secrets,
+        process: ProcessSettings { environment, python_candidates, directory, .. },
+        recording: Recording { task_id, .. },
+        notifications,
+        secrecy: Secrecy { has_secrets, redacted_content, .. },
+        planning:
+            Planning {
+                placeholder_cause: unknown_source,
+                is_before_any_change,
+                observes,
+                conditional_task,
+                is_only_checked,
+                summarises_trees,
+            },
+        lockout: LockoutProtection { access_backup_id, rollback_timer },
         is_result_unused,
-        is_before_any_change,
-        observes,
-        directory,
-        conditional_task,
-        is_only_checked,
-        summarises_trees,
-        task_id,
-        access_backup_id,
-        placeholder_cause: unknown_source,
-        redacted_content,
         reviewed_packages,
         targets,
-        rollback_timer,
         ..
     } = request;
     let live = mode.is_live();
@@ -412,8 +411,8 @@ fn execute_request(
     host.begin_module_run(live, environment);
     host.set_python_candidates(python_candidates);
     tracked.into_iter().for_each(|task| host.track(task));
-    host.owes = notified_handlers;
-    host.set_handler_origin(notifier, handler_owner);
+    host.owes = notifications.handlers;
+    host.set_handler_origin(notifications.notifier, notifications.owner);
     access_backup_id.into_iter().for_each(|run| host.enable_lockout_protection(run));
     host.secret = has_secrets;
     host.set_has_gaps(unknown_source.is_some());
@@ -617,10 +616,13 @@ fn retain_applied_changes(
 fn start_async_job(find: ModuleLookup, host: &mut Host, mut request: Request) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
-    host.begin_module_run(request.is_live(), request.environment.clone());
+    host.begin_module_run(request.is_live(), request.process.environment.clone());
     // The job itself might record its handlers only after they have run.
-    host.owes = std::mem::take(&mut request.notified_handlers);
-    host.set_handler_origin(request.notifier.take(), request.handler_owner.take());
+    host.owes = std::mem::take(&mut request.notifications.handlers);
+    host.set_handler_origin(
+        request.notifications.notifier.take(),
+        request.notifications.owner.take(),
+    );
     let started = Job::from_request(host, released::job_request(request)).and_then(|job| {
         // The job's process cannot reach the controller, so its changes are checked before it
         // starts.
@@ -683,7 +685,7 @@ pub(super) fn plan_conditional_task(
         .args
         .get("name")
         .and_then(Value::as_str)
-        .filter(|name| request.placeholder_cause.is_some() && has_unknown_part(name));
+        .filter(|name| request.planning.placeholder_cause.is_some() && has_unknown_part(name));
     if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args))
     {
         host.overlay().mark_units_unknown(pattern, description);
@@ -692,7 +694,8 @@ pub(super) fn plan_conditional_task(
     }
     let destination = registry::destination_path(find(&request.module), &request.args);
     let before = host.overlay().clone();
-    let request = Request { conditional_task: Some(description.to_owned()), ..request };
+    let planning = Planning { conditional_task: Some(description.to_owned()), ..request.planning };
+    let request = Request { planning, ..request };
     let (mut response, _) =
         execute_request(find, host, request, timeout, &mut RunRecords::default());
     let after = std::mem::replace(host.overlay(), before);

@@ -17,7 +17,7 @@ mod untrusted_input;
 use contract::test_support::ModuleHarness;
 use protocol::change::Change;
 use protocol::messages::Status;
-use protocol::wire::{Mode, Permission, Request};
+use protocol::wire::{Mode, Permission, ProcessSettings, Request};
 
 /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
 /// message on error.
@@ -28,7 +28,7 @@ fn plan_with_agent(
 ) -> Result<Vec<Change>, String> {
     let (args, environment) = (harness.arguments(&args), harness.environment.clone());
     let request = Request {
-        environment,
+        process: ProcessSettings { environment, ..ProcessSettings::default() },
         ..Request::for_module(0, module, args, Mode::PLAN, Permission::ReadOnly)
     };
     let response = crate::agent::work::plan_request(&mut harness.host, request);

@@ -23,7 +23,7 @@ pub(super) struct UpcomingContents {
 
 /// Returns the digest of the file that a request copies. A secret is sent only if it is requested.
 pub(super) fn content_of(request: &Request) -> Option<String> {
-    let is_secret = request.has_secrets || request.args.contains_key("_secret");
+    let is_secret = request.secrecy.has_secrets || request.args.contains_key("_secret");
     let hash = request.args.get("_blob").filter(|_| request.module == "copy" && !is_secret)?;
     hash.as_str().map(str::to_owned)
 }
@@ -92,7 +92,9 @@ mod tests {
         };
         assert_eq!(content_of(&request("copy", "force")).as_deref(), Some("hash"));
         assert_eq!(content_of(&request("copy", "_secret")), None);
-        assert_eq!(content_of(&Request { has_secrets: true, ..request("copy", "force") }), None);
+        let mut secret = request("copy", "force");
+        secret.secrecy.has_secrets = true;
+        assert_eq!(content_of(&secret), None);
         // A script may have been encrypted.
         assert_eq!(content_of(&request("script", "force")), None);
     }

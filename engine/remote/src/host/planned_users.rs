@@ -37,7 +37,7 @@ impl Host {
         let is_home_known =
             home.is_some() || !request.args.values().any(|arg| arg.to_string().contains('~'));
         let mut request = request;
-        request.environment.extend(home.clone().map(|home| ("HOME".to_owned(), home)));
+        request.process.environment.extend(home.clone().map(|home| ("HOME".to_owned(), home)));
         let answer = match overlay_holder.send_request(request).await {
             Ok(answer) => await_response(answer).await,
             Err(error) => Err(error),

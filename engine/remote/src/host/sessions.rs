@@ -40,7 +40,7 @@ impl Host {
         let latest = lock(&self.latest_session).take();
         // The login user's agent runs a task only if there is nobody else to become.
         let Some((started_as, user)) = agent.started_as.as_ref().zip(user) else { return Ok(()) };
-        request.renews_session = agent.user == "root" && request.is_live();
+        request.process.renews_session = agent.user == "root" && request.is_live();
         if is_same_way(started_as, user) && !starts_login_shell(user) {
             return Ok(());
         }
@@ -51,7 +51,7 @@ impl Host {
             }
             _ => self.boxed_read_session(shared, started_as, user).await?,
         };
-        request.session = Some(Box::new(session.clone()));
+        request.process.session = Some(Box::new(session.clone()));
         *lock(&self.latest_session) =
             Some(LatestSession { user: user.clone(), is_for_apply, session });
         Ok(())

@@ -69,10 +69,10 @@ fn log_line(mut frame: &[u8]) -> Option<String> {
     }
     let verb = if request.is_live() { "apply" } else { "plan" };
     // Only tasks are checked for secrets, and only built-in modules declare which arguments have any.
-    let is_checked = !request.task_id.is_empty()
+    let is_checked = !request.recording.task_id.is_empty()
         && request.module != host::processes::background::ASYNC_WRAPPER_MODULE
         && !modules::registry::traits(&request.module).runs_external_module;
-    let arguments = if request.has_secrets || !is_checked {
+    let arguments = if request.secrecy.has_secrets || !is_checked {
         "(redacted)".to_owned()
     } else {
         Value::from(request.args).to_json().to_string()

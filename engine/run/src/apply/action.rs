@@ -19,9 +19,9 @@ pub(crate) use variables::{add_host, facts, include_vars, set_stats};
 
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::arguments::{content, render_arguments, render_module_name};
-use crate::apply::module::request::throttle_semaphore;
 use crate::apply::module::rules::refuse_without_plan;
 use crate::apply::module::target::with_delegated_vars;
+use crate::apply::module::throttle::throttle_semaphore;
 use crate::apply::module::{
     background, external, http, placeholder, run_module, run_with_content, subject,
     unknown_arguments_result,

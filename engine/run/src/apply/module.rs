@@ -20,6 +20,7 @@ pub(crate) mod revert_after;
 pub(crate) mod rules;
 pub(crate) mod subject;
 pub(crate) mod target;
+pub(crate) mod throttle;
 
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
@@ -42,7 +43,7 @@ use protocol::change::{Action as ChangeAction, Change};
 use protocol::messages::Status as WireStatus;
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
-use protocol::wire::{Mode, Permission, Request};
+use protocol::wire::{Mode, Permission, Planning, Request};
 use remote::unstable::record_uncertain_task;
 use request::send_request;
 use target::{controller_target, resolve_target};
@@ -368,7 +369,7 @@ pub(crate) async fn mark_changes_unknown(
                     args.into_iter().map(|(name, value)| (name, value.reveal_deep())).collect();
                 let module = unambiguous_name(definition);
                 let request = Request {
-                    placeholder_cause,
+                    planning: Planning { placeholder_cause, ..Planning::default() },
                     ..Request::for_module(0, &module, args, Mode::PLAN, Permission::ReadOnly)
                 };
                 record_uncertain_task(&ctx.run.remotes, connection, user, Box::new(request), origin)

@@ -13,8 +13,9 @@ use crate::model::task_permit::TaskPermit;
 use crate::review::{Review, ReviewedField};
 use crate::value::Value;
 use crate::wire::{
-    Completion, Encoded, FromAgent, Hello, LedgerQuery, Mode, Operation, Permission, Request,
-    Secrets, ToAgent,
+    Completion, Encoded, FromAgent, Hello, LedgerQuery, LockoutProtection, Mode, Notifications,
+    Operation, Permission, Planning, ProcessSettings, Recording, Request, Secrecy, Secrets,
+    ToAgent,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -170,44 +171,46 @@ impl From<messages::Request> for Request {
             mode: mode_of(&request),
             permission: permission(&review),
             protection: review.protection,
-            secrets: take_secrets(&mut request),
-            undo_recording: undo_recording.as_ref().map(from_value),
+            secrecy: Secrecy {
+                secrets: take_secrets(&mut request),
+                has_secrets: request.secret,
+                redacted_content: request.covered.as_deref().map(read_text),
+            },
             are_probes_outdated: request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some(),
-            python_candidates: Vec::new(),
             reviewed_packages: request.packages,
             module: request.module,
             args: request.args,
-            environment: request.environment,
-            directory: request.folder,
-            session: None,
-            renews_session: false,
+            process: ProcessSettings {
+                environment: request.environment,
+                directory: request.folder,
+                timeout_seconds: request.timeout,
+                ..ProcessSettings::default()
+            },
+            recording: Recording {
+                task_id: request.declarer,
+                role: request
+                    .record
+                    .as_ref()
+                    .and_then(|task| role_in_name(&task.name))
+                    .map(str::to_owned),
+                task: request.record,
+                source: None,
+                undo: undo_recording.as_ref().map(from_value),
+            },
+            notifications: Notifications { handlers: request.owes, ..Notifications::default() },
+            planning: Planning {
+                placeholder_cause: request.gaps,
+                is_before_any_change: request.first,
+                ..Planning::default()
+            },
+            lockout: LockoutProtection {
+                access_backup_id: request.access,
+                rollback_timer: request.guard,
+            },
             announces_change: false,
-            timeout_seconds: request.timeout,
-            task_id: request.declarer,
-            source: None,
-            role: request
-                .record
-                .as_ref()
-                .and_then(|task| role_in_name(&task.name))
-                .map(str::to_owned),
-            record: request.record,
-            notified_handlers: request.owes,
-            notifier: None,
-            handler_owner: None,
-            has_secrets: request.secret,
-            redacted_content: request.covered.as_deref().map(read_text),
-            placeholder_cause: request.gaps,
-            is_before_any_change: request.first,
-            observes: false,
-            conditional_task: None,
-            is_only_checked: false,
-            summarises_trees: false,
             precondition: None,
-            live_output: None,
             is_result_unused: request.unseen,
             queue_position: request.turn,
-            access_backup_id: request.access,
-            rollback_timer: request.guard,
             targets: request.only,
             step: request.step,
         }
@@ -231,23 +234,23 @@ pub fn job_request(request: Request) -> messages::Request {
                 | Mode::Check { is_declared_read_only: true }
         ),
         remembered: mode == Mode::DriftCheck,
-        declarer: request.task_id,
-        first: request.is_before_any_change,
-        environment: request.environment,
-        folder: request.directory,
-        timeout: request.timeout_seconds,
-        owes: request.notified_handlers,
-        record: request.record,
-        secret: request.has_secrets,
+        declarer: request.recording.task_id,
+        first: request.planning.is_before_any_change,
+        environment: request.process.environment,
+        folder: request.process.directory,
+        timeout: request.process.timeout_seconds,
+        owes: request.notifications.handlers,
+        record: request.recording.task,
+        secret: request.secrecy.has_secrets,
         unseen: request.is_result_unused,
         undo: None,
         turn: request.queue_position,
-        access: request.access_backup_id,
-        guard: request.rollback_timer,
+        access: request.lockout.access_backup_id,
+        guard: request.lockout.rollback_timer,
         only: request.targets,
         step: request.step,
-        gaps: request.placeholder_cause,
-        covered: request.redacted_content.map(|text| text.to_string()),
+        gaps: request.planning.placeholder_cause,
+        covered: request.secrecy.redacted_content.map(|text| text.to_string()),
         packages: request.reviewed_packages,
     }
 }

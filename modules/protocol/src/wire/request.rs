@@ -52,6 +52,48 @@ pub struct Request {
     pub module: String,
     /// The module's arguments, rendered, without secret marks.
     pub args: Map,
+    /// How the module's programs run.
+    pub process: ProcessSettings,
+    /// What the ledger and the undo data learn about the task.
+    pub recording: Recording,
+    /// The handlers that a change makes pending.
+    pub notifications: Notifications,
+    /// What the host must not store or show.
+    pub secrecy: Secrecy,
+    /// What a plan knows about the task.
+    pub planning: Planning,
+    /// How the host recovers if the change blocks logins.
+    pub lockout: LockoutProtection,
+    /// True if other agents must end before the request changes anything.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub announces_change: bool,
+    /// A condition on the task's changes, which the host checks first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub precondition: Option<Encoded>,
+    /// True if only the changes are used, not the return values, so expensive values may be
+    /// omitted.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub is_result_unused: bool,
+    /// Its position in the queue; `None` for a request that is never refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queue_position: Option<QueuePosition>,
+    /// The targeted resources. A task that manages none of them is only planned, not applied.
+    /// `None` targets everything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub targets: Option<Vec<ResourcePattern>>,
+    /// Identifies the step in the host's journal, so that the run can be resumed; `None` if it is
+    /// not journalled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<Box<JournalStep>>,
+    /// True if probes that an interrupted run had sent ahead must be repeated, because that run may
+    /// have discarded their results.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub are_probes_outdated: bool,
+}
+
+/// How a module's programs run.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct ProcessSettings {
     /// The task's environment variables.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub environment: Vec<(String, String)>,
@@ -67,36 +109,52 @@ pub struct Request {
     /// True if the agent asks for a new session once the host's session settings have changed.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub renews_session: bool,
-    /// True if other agents must end before the request changes anything.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub announces_change: bool,
     /// The module's timeout; 0 for no limit.
+    #[serde(default)]
     pub timeout_seconds: u64,
+    /// Set if the output of slow programs is reported while they run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live_output: Option<LiveOutput>,
+}
+
+/// What the ledger and the undo data learn about a task.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Recording {
     /// A stable ID that distinguishes the task from others that declare the same resources
     /// elsewhere; empty if there is none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub task_id: String,
     /// The task's details for the ledger; `None` if it is not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub record: Option<TaskMetadata>,
+    pub task: Option<TaskMetadata>,
     /// The role that the recorded task belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
     /// Where the recorded task comes from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Encoded>,
+    /// The run under which undo data is kept: a `host::ledger::undo::UndoRecording`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undo: Option<Encoded>,
+}
+
+/// The handlers that a task's first change makes pending.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Notifications {
     /// The handlers that this task notifies. They are recorded before its first change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub notified_handlers: Vec<PendingHandler>,
+    pub handlers: Vec<PendingHandler>,
     /// The task to store with those handlers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifier: Option<Notifier>,
     /// The owner to store with those handlers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub handler_owner: Option<Box<HandlerOwner>>,
-    /// The run under which undo data is kept: a `host::ledger::undo::UndoRecording`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undo_recording: Option<Encoded>,
+    pub owner: Option<Box<HandlerOwner>>,
+}
+
+/// What a host must not store or show of a task.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Secrecy {
     /// True if the arguments contain a secret, which makes the files that the task writes secret
     /// too.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -107,6 +165,11 @@ pub struct Request {
     /// The redacted form of the text that the task writes, if that text contains secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redacted_content: Option<Text>,
+}
+
+/// What a plan knows about a task, and how it may find out more.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Planning {
     /// In a plan: set if [`crate::value::UNKNOWN_PLACEHOLDER`] replaces some values in the
     /// arguments, and describes what they depend on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -128,16 +191,11 @@ pub struct Request {
     /// True if a plan lists each recursive change as one change.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub summarises_trees: bool,
-    /// A condition on the task's changes, which the host checks first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub precondition: Option<Encoded>,
-    /// True if only the changes are used, not the return values, so expensive values may be
-    /// omitted.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub is_result_unused: bool,
-    /// Its position in the queue; `None` for a request that is never refused.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub queue_position: Option<QueuePosition>,
+}
+
+/// How a host recovers if a change blocks logins.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct LockoutProtection {
     /// The ID under which the host backs up whatever affects login access before changing it;
     /// `None` unless the connection uses SSH.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -145,21 +203,6 @@ pub struct Request {
     /// A timer that rolls back the task's changes unless a new connection disarms it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback_timer: Option<RollbackTimer>,
-    /// The targeted resources. A task that manages none of them is only planned, not applied.
-    /// `None` targets everything.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub targets: Option<Vec<ResourcePattern>>,
-    /// Identifies the step in the host's journal, so that the run can be resumed; `None` if it is
-    /// not journalled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub step: Option<Box<JournalStep>>,
-    /// True if probes that an interrupted run had sent ahead must be repeated, because that run may
-    /// have discarded their results.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub are_probes_outdated: bool,
-    /// Set if the output of slow programs is reported while they run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub live_output: Option<LiveOutput>,
 }
 
 /// What a request does.
@@ -291,39 +334,19 @@ impl Request {
             reviewed_packages: None,
             module: String::new(),
             args: Map::default(),
-            environment: Vec::new(),
-            python_candidates: Vec::new(),
-            directory: None,
-            session: None,
-            renews_session: false,
+            process: ProcessSettings::default(),
+            recording: Recording::default(),
+            notifications: Notifications::default(),
+            secrecy: Secrecy::default(),
+            planning: Planning::default(),
+            lockout: LockoutProtection::default(),
             announces_change: false,
-            timeout_seconds: 0,
-            task_id: String::new(),
-            record: None,
-            role: None,
-            source: None,
-            notified_handlers: Vec::new(),
-            notifier: None,
-            handler_owner: None,
-            undo_recording: None,
-            has_secrets: false,
-            secrets: Secrets::default(),
-            redacted_content: None,
-            placeholder_cause: None,
-            is_before_any_change: false,
-            observes: false,
-            conditional_task: None,
-            is_only_checked: false,
-            summarises_trees: false,
             precondition: None,
             is_result_unused: false,
             queue_position: None,
-            access_backup_id: None,
-            rollback_timer: None,
             targets: None,
             step: None,
             are_probes_outdated: false,
-            live_output: None,
         }
     }
 

@@ -83,7 +83,10 @@ pub fn wait_for_queued_installs(
 
 /// Returns true if a queued task plans to install new packages, without a rollback timer.
 pub(crate) fn benefits_from_waiting(request: &Request, host: &mut Host) -> bool {
-    if request.is_live() || request.queue_position.is_none() || request.rollback_timer.is_some() {
+    if request.is_live()
+        || request.queue_position.is_none()
+        || request.lockout.rollback_timer.is_some()
+    {
         return false;
     }
     let Some((_, names)) =

@@ -56,13 +56,13 @@ impl TaskContext<'_> {
 
     /// Makes the host store this task and its owner with the request's pending handlers.
     pub(crate) fn attach_notifier(&self, request: &mut Request) {
-        if request.notified_handlers.is_empty() {
+        if request.notifications.handlers.is_empty() {
             return;
         }
-        request.handler_owner = self.run.handler_owner();
+        request.notifications.owner = self.run.handler_owner();
         if let Some(key) = self.notifier_key() {
             let (task, project) = (self.task_info.name.clone(), self.run.options.project.clone());
-            request.notifier = Some(Notifier { key: key.to_string(), task, project });
+            request.notifications.notifier = Some(Notifier { key: key.to_string(), task, project });
         }
     }
 

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use plan::event::Status;
 use protocol::change::Change;
 use protocol::value::{Map, Value};
-use protocol::wire::{Mode, Operation, Permission, Request};
+use protocol::wire::{Mode, Operation, Permission, ProcessSettings, Request};
 use remote::unstable::run_request;
 
 /// The deliberate changes to the resources of one recorded task.
@@ -56,7 +56,10 @@ impl Run {
                         let request = Request {
                             module: task.module.clone(),
                             args,
-                            environment: task.environment.clone(),
+                            process: ProcessSettings {
+                                environment: task.environment.clone(),
+                                ..ProcessSettings::default()
+                            },
                             ..Request::new(
                                 self.new_request_id(),
                                 operation,

@@ -397,14 +397,15 @@ impl<'a> HostPruner<'a> {
         };
         let mut request = run.ledger_request(&query, Permission::Any);
         request.module.clone_from(&name.module);
-        request.notified_handlers = self.notifications.handlers_to_record(run, self.host, orphans);
+        request.notifications.handlers =
+            self.notifications.handlers_to_record(run, self.host, orphans);
         // The handlers may be in any play of the project.
-        request.handler_owner = run.handler_owner().map(|mut owner| {
+        request.notifications.owner = run.handler_owner().map(|mut owner| {
             owner.playbook = None;
             owner
         });
-        request.access_backup_id = run.lockout_rollback_id(connection);
-        request.secrets = Secrets::new(ledger.secrets_in(orphans), false);
+        request.lockout.access_backup_id = run.lockout_rollback_id(connection);
+        request.secrecy.secrets = Secrets::new(ledger.secrets_in(orphans), false);
         run.keep_undo_data(self.host, Default::default(), &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {

@@ -474,7 +474,7 @@ impl<'a> HostUndo<'a> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
         let mut request = run.ledger_request(&self.query(step), Permission::Any);
         request.module = "undo".into();
-        request.access_backup_id = run.lockout_rollback_id(connection);
+        request.lockout.access_backup_id = run.lockout_rollback_id(connection);
         // An undo of this undo needs the same waves.
         run.keep_undo_data(host, self.rollout.waves.clone(), &mut request);
         let _permit = run.limits.forks.acquire().await;

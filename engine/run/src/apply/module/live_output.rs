@@ -28,7 +28,7 @@ pub(super) fn follow(
     }
     let shown = ctx.run.observer.shown_output()?;
     let share = MAX_BYTES_OF_ALL_HOSTS / read(&ctx.run.fleet.inventory).hosts.len().max(1);
-    request.live_output = Some(LiveOutput {
+    request.process.live_output = Some(LiveOutput {
         includes_all_programs: traits.only_runs_program && traits.starts_process,
         is_latest_only: shown == ShownOutput::LatestLine,
         max_bytes: share.clamp(MIN_BYTES_PER_HOST, MAX_BYTES_PER_HOST),

@@ -7,7 +7,7 @@ use language::diagnostic::Result;
 use protocol::messages::JournalStep;
 use protocol::model::resource::naming::TaskArguments;
 use protocol::value::Value;
-use protocol::wire::{Mode, Permission, Request};
+use protocol::wire::{Mode, Permission, ProcessSettings, Request, Secrecy};
 use remote::unstable::run_request;
 
 /// Repeats the host's pending checks before an action that is not replayed.
@@ -58,9 +58,12 @@ async fn will_be_replayed(
     let (id, args) = (ctx.run.new_request_id(), request.args.clone());
     let query = Request {
         step: Some(Box::new(JournalStep { asks: true, ..step.clone() })),
-        environment: request.environment.clone(),
-        directory: request.directory.clone(),
-        has_secrets: request.has_secrets,
+        process: ProcessSettings {
+            environment: request.process.environment.clone(),
+            directory: request.process.directory.clone(),
+            ..ProcessSettings::default()
+        },
+        secrecy: Secrecy { has_secrets: request.secrecy.has_secrets, ..Secrecy::default() },
         is_result_unused: request.is_result_unused,
         are_probes_outdated: true,
         ..Request::for_module(id, &request.module, args, Mode::PLAN, Permission::ReadOnly)

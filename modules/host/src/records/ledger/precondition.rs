@@ -31,7 +31,7 @@ impl Precondition {
             Err(why) => return Some(Status::Failed(Failure::new(why))),
         };
         let overlay = if request.is_live() { host.suspend_plan() } else { host.overlay.clone() };
-        host.begin_module_run(false, request.environment.clone());
+        host.begin_module_run(false, request.process.environment.clone());
         let planned = Request { mode: request.mode.simulated(), ..request.clone() };
         let traits = (modules.traits)(&request.module);
         if let Some(task) = tracked_task(&planned, traits, TaskSecrets::default()) {

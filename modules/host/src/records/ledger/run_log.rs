@@ -312,10 +312,14 @@ impl RunLog {
             request.is_live(),
             orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default(),
         );
-        host.owes.clone_from(&request.notified_handlers);
-        host.set_handler_origin(None, request.handler_owner.clone());
+        host.owes.clone_from(&request.notifications.handlers);
+        host.set_handler_origin(None, request.notifications.owner.clone());
         host.reviewed.clone_from(&request.reviewed_packages);
-        request.access_backup_id.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
+        request
+            .lockout
+            .access_backup_id
+            .iter()
+            .for_each(|run| host.enable_lockout_protection(run.clone()));
         tracked_task(request, (modules.traits)(&request.module), TaskSecrets::default())
             .into_iter()
             .for_each(|task| host.track(task));
@@ -527,7 +531,11 @@ fn undo_step(
     host.begin_module_run(request.is_live(), Vec::new());
     host.is_awaited = false;
     host.reviewed.clone_from(&request.reviewed_packages);
-    request.access_backup_id.iter().for_each(|run| host.enable_lockout_protection(run.clone()));
+    request
+        .lockout
+        .access_backup_id
+        .iter()
+        .for_each(|run| host.enable_lockout_protection(run.clone()));
     let mut answer = StepAnswer::default();
     let result = host.run_with_review(&request.module, |host| restore.perform(host, &mut answer));
     let result = match crate::files::sync_new_files() {

@@ -140,7 +140,7 @@ pub fn tracked_task(
     traits: &'static ModuleTraits,
     secrets: TaskSecrets,
 ) -> Option<TrackedTask> {
-    if request.record.is_none() && !request.is_live() {
+    if request.recording.task.is_none() && !request.is_live() {
         return None;
     }
     // `RandomState` is randomly seeded, so agents with equal request IDs get different values.
@@ -150,18 +150,20 @@ pub fn tracked_task(
         ..Declaration::default()
     };
     declaration.task.module.clone_from(&request.module);
-    if let Some(record) = &request.record {
+    if let Some(record) = &request.recording.task {
         declaration.owner =
             Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });
         let has_key = request
+            .process
             .environment
             .iter()
             .any(|(name, value)| private_keys::is_in(value) || is_credential_variable(name));
         declaration.has_secrets = record.secret || has_key;
         declaration.task = TaskRecord {
             name: record.name.clone(),
-            role: Some(request.role.clone().unwrap_or_default()),
+            role: Some(request.recording.role.clone().unwrap_or_default()),
             source: request
+                .recording
                 .source
                 .as_ref()
                 .and_then(|source| source.decode().ok())
@@ -172,12 +174,13 @@ pub fn tracked_task(
             environment: if declaration.has_secrets {
                 Vec::new()
             } else {
-                request.environment.clone()
+                request.process.environment.clone()
             },
-            directory: request.directory.clone(),
-            task_id: request.task_id.clone(),
+            directory: request.process.directory.clone(),
+            task_id: request.recording.task_id.clone(),
             handlers: request
-                .notified_handlers
+                .notifications
+                .handlers
                 .iter()
                 .map(|pending| (pending.play.clone(), pending.handler.clone()))
                 .collect(),

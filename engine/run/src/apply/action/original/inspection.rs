@@ -9,7 +9,7 @@ use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::messages::{Response, Status};
 use protocol::value::Map;
-use protocol::wire::{Inspection, Mode, Operation, Permission, Request};
+use protocol::wire::{Inspection, Mode, Operation, Permission, ProcessSettings, Request, Secrecy};
 use remote::unstable::run_request;
 
 /// Fails if the task was prepared speculatively, and must be prepared again.
@@ -35,13 +35,16 @@ pub(super) async fn inspect(
     let args = args.iter().map(|(name, value)| (name.clone(), value.reveal_deep())).collect();
     let request = Request {
         operation: Operation::Inspect(inspection),
-        environment: render_environment(ctx, scope)?.0,
-        directory: working_directory(ctx, &target),
-        timeout_seconds: ctx.timeout(scope)?.map_or(0, |limit| limit.as_secs()),
+        process: ProcessSettings {
+            environment: render_environment(ctx, scope)?.0,
+            directory: working_directory(ctx, &target),
+            timeout_seconds: ctx.timeout(scope)?.map_or(0, |limit| limit.as_secs()),
+            python_candidates: python_candidates(ctx, scope, &target),
+            ..ProcessSettings::default()
+        },
         protection: ctx.run.protection(ctx.host, target.delegate.as_deref())?,
-        python_candidates: python_candidates(ctx, scope, &target),
         // Only the original knows which of its arguments are secret.
-        has_secrets: true,
+        secrecy: Secrecy { has_secrets: true, ..Secrecy::default() },
         ..Request::for_module(ctx.run.new_request_id(), module, args, mode, Permission::ReadOnly)
     };
     let _permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;

@@ -268,7 +268,7 @@ impl Run {
         let mut request = self.ledger_request(query, Permission::ReadOnly);
         if matches!(connection.kind, ConnectionKind::Local) {
             // The directories above the project do not make a file private.
-            request.directory = std::env::current_dir().ok();
+            request.process.directory = std::env::current_dir().ok();
         }
         let response = run_request(&self.remotes, connection, user.as_ref(), request).await?;
         parse_answer(&connection.host, &response)

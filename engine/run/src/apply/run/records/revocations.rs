@@ -50,7 +50,7 @@ impl Run {
     ) -> Result<()> {
         let traits = modules::registry::traits(&request.module);
         let may_grant = request.is_live()
-            && request.record.is_some()
+            && request.recording.task.is_some()
             && !modules::registry::is_read_only(&request.module)
             && !(traits.declares_nothing
                 || traits.only_runs_program

@@ -170,7 +170,7 @@ impl Run {
 
     /// Makes a host keep undo data for a request.
     pub(crate) fn keep_undo_data(&self, host: &str, waves: BTreeSet<Wave>, request: &mut Request) {
-        request.undo_recording =
+        request.recording.undo =
             self.undo_recording(host, waves).as_ref().and_then(encode_undo_recording);
     }
 

@@ -41,7 +41,8 @@ impl Scenario<'_> {
         let mut request = Request::for_module(0, "copy", args, mode, Permission::Any);
         let TaskOwner { project, host } = self.owner.clone();
         let (name, place) = (name.to_owned(), format!("site.yaml:{name}"));
-        request.record = Some(TaskMetadata { project, host, name, place, identity, secret: false });
+        request.recording.task =
+            Some(TaskMetadata { project, host, name, place, identity, secret: false });
         self.host.begin_module_run(true, Vec::new());
         self.host.track(tracked_task(&request, &COPY, TaskSecrets::default()).unwrap());
         work(self.host);

@@ -54,10 +54,10 @@ pub fn begin_undo_recording(
 /// after [`begin_undo_recording`].
 pub fn record_task_context(host: &mut Host, request: &Request) {
     let Some(capture) = host.memory.agent.get_mut::<Capture>() else { return };
-    let handlers = request.notified_handlers.iter();
+    let handlers = request.notifications.handlers.iter();
     capture.handlers = handlers.map(|pending| capture.secrets.mask(&pending.handler)).collect();
-    capture.is_task = request.record.is_some();
-    if request.has_secrets {
+    capture.is_task = request.recording.task.is_some();
+    if request.secrecy.has_secrets {
         let secrets = capture.secrets.clone();
         protect_earlier_backups(host, request, &secrets);
     }

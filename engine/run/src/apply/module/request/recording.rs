@@ -1,0 +1,174 @@
+//! Records what a request has done, for `--resume`, prune, undo, the lockout guard and the rest of a plan.
+
+use super::ModuleCall;
+use super::decision::{Decisions, Declaration, only_reads_own_host};
+use crate::apply::context::calls;
+use crate::apply::module::controller_files::{self, ArgumentsText};
+use crate::apply::module::{possible_removals, rules};
+use crate::apply::outcome::disclosure::record_private_content;
+use crate::apply::run::records::journal::StepReservation;
+use crate::vars::prediction::{Restriction, mark_result_as_predicted};
+use host::processes::background::ASYNC_WRAPPER_MODULE;
+use language::diagnostic::{Kind, Result};
+use protocol::change::{Action, Change};
+use protocol::messages::{Response, Status};
+use protocol::value::Value;
+use protocol::wire::Completion;
+
+impl ModuleCall<'_> {
+    /// Records that the request has ended, in whatever way.
+    pub(super) fn record_attempt(
+        &self,
+        decisions: &Decisions<'_>,
+        mut step: StepReservation<'_>,
+        result: &Result<Completion>,
+    ) {
+        let ModuleCall { ctx, target, module, .. } = *self;
+        let has_failed = match result {
+            // The request was sent too early and will be sent again, so it keeps its step's number.
+            Ok(Completion { response: Response { status: Status::Refused, .. }, .. }) => false,
+            Err(error) if error.kind == Kind::Unknown => false,
+            Ok(Completion { response, .. }) => {
+                if let Some(step) = step.take() {
+                    ctx.run.records.journal.record_response(step, target, module, response);
+                }
+                matches!(response.status, Status::Failed(_) | Status::Unknown(_))
+            }
+            Err(error) => {
+                drop(step.take());
+                ctx.run.check_login_if_connection_lost(&target.connection.host, error);
+                true
+            }
+        };
+        let may_be_lost = result.as_ref().is_ok_and(|completion| completion.is_unjournalled);
+        // The delegate may be the same machine. Its ledger then contains the task although the host's
+        // own agent did not run it.
+        let is_delegated = target.connection.host != ctx.host;
+        // The host records nothing for a task that fails, even if the run continues.
+        let is_missing_from_ledger = match decisions.declaration {
+            Declaration::Nothing => false,
+            Declaration::Recorded => has_failed || may_be_lost || is_delegated,
+            Declaration::Unrecorded => true,
+        };
+        if is_missing_from_ledger {
+            ctx.record_unevaluated();
+        }
+    }
+
+    /// Records what the module did or would do, and returns its response without secrets.
+    pub(super) async fn record_completion(
+        &self,
+        decisions: &Decisions<'_>,
+        arguments_text: Option<ArgumentsText>,
+        mut completion: Completion,
+    ) -> Response {
+        let ModuleCall { ctx, scope, target, .. } = *self;
+        if completion.has_observed_write && !ctx.run.options.lists_as_released {
+            calls::mark_as_writing();
+        }
+        rules::record_protection_refusal(ctx, &completion.response);
+        if decisions.mode.is_live() {
+            ctx.run.check_checkout_early(ctx.host).await;
+        } else {
+            self.record_prediction(decisions, &mut completion);
+        }
+        let Completion { mut response, undo_failure, .. } = completion;
+        ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
+        if decisions.mode.is_live() {
+            self.record_live_changes(decisions, &mut response);
+        }
+        let planning = &decisions.planning;
+        if let Some(origin) = &planning.conditional_task {
+            controller_files::record_possible_changes(target, origin, &response);
+        } else if !(ctx.run.mode.is_apply() || decisions.mode.is_live() || planning.is_only_checked)
+        {
+            let is_secret = decisions.has_secrets;
+            controller_files::record_planned_changes(
+                ctx,
+                target,
+                arguments_text,
+                is_secret,
+                &response,
+            )
+            .await;
+        }
+        // The task changed login access, which the lockout guard must verify.
+        if response.access {
+            ctx.run.access_changes.record(&target.connection, target.user.as_ref());
+        }
+        record_private_content(&mut response.returns);
+        decisions.redactor.redact_response(&mut response);
+        // The values of a `no_log` task may legitimately appear elsewhere.
+        if !scope.hidden && !response.changes.is_empty() {
+            ctx.run.host_secrets.remember_arguments(ctx.host, &decisions.redactor);
+        }
+        response
+    }
+
+    /// Records what later tasks of a plan must know about a simulated call.
+    fn record_prediction(&self, decisions: &Decisions<'_>, completion: &mut Completion) {
+        let ModuleCall { ctx, scope, module, .. } = *self;
+        if ctx.run.mode.is_plan() && !decisions.planning.is_only_checked {
+            let removals = std::mem::take(&mut completion.idle_removals);
+            possible_removals::list(ctx, scope, &decisions.redactor, removals);
+        }
+        if ctx.run.mode.predicts_apply() {
+            mark_result_as_predicted(restriction_for_result(module, completion));
+        }
+        if decisions.planning.observes && self.runs_process() {
+            // A plan lists its warnings apart from the tasks.
+            let (name, warnings) = (&ctx.task_info.name, &mut completion.response.warnings);
+            warnings.iter_mut().for_each(|text| *text = format!("{name}: {text}"));
+        }
+    }
+
+    /// Records real changes that the host's own undo data does not cover.
+    fn record_live_changes(&self, decisions: &Decisions<'_>, response: &mut Response) {
+        let (ctx, run, task) = (self.ctx, self.ctx.run, &self.ctx.task_info.name);
+        let has_changed = response.changes.iter().any(|change| !change.may_be_no_op());
+        if let Some(machine) = decisions.recording_host
+            && machine != ctx.host
+            && decisions.reach.host
+        {
+            run.records.ledger_usage.record_received_task(machine, has_changed);
+        }
+        let has_sent_write = decisions.reach.server && !matches!(response.status, Status::Skipped);
+        if has_sent_write || response.changes.iter().any(|change| change.action == Action::Run) {
+            run.record_command(ctx.host, task);
+        }
+        if self.module == ASYNC_WRAPPER_MODULE {
+            run.record_irreversible(ctx.host, task, "background tasks are not undone");
+        } else if decisions.recording_host.is_none() && has_changed {
+            let reason = "delegated tasks are not undone on hosts outside the inventory";
+            run.record_irreversible(ctx.host, task, reason);
+        }
+        if run.mode.predicts_apply() {
+            let changes = response.changes.iter_mut();
+            changes.filter(|change| change.action != Action::Run).for_each(mark_as_made_by_plan);
+        }
+    }
+}
+
+/// Returns the restriction for the tasks that depend on a simulated module's result, which check mode
+/// may not share.
+fn restriction_for_result(module: &str, completion: &Completion) -> Restriction {
+    let traits = modules::registry::traits(module);
+    // Check mode skips commands, so they neither have output nor report a change.
+    let is_command = traits.only_runs_program && !completion.response.changes.is_empty();
+    if is_command || completion.uses_planned_state && only_reads_own_host(module) {
+        Restriction::NoExecution
+    } else if completion.uses_planned_state || traits.sends_http_request {
+        // On a new host, most tasks build on earlier ones, and check mode reports them as changed too.
+        Restriction::NoChanges
+    } else {
+        Restriction::None
+    }
+}
+
+/// Marks a change that a `check_mode: false` task actually made during the plan. The apply may find
+/// nothing left to do.
+fn mark_as_made_by_plan(change: &mut Change) {
+    const ORIGIN: &str = "the plan itself (`check_mode: false`)";
+    change.fields.iter_mut().for_each(|field| field.before = Value::unknown(ORIGIN));
+    change.brought_by = Some(ORIGIN.into());
+}
