@@ -45,21 +45,18 @@ pub(crate) fn replace_owner(owner: &str, output: &str) -> String {
         .replace(&format!("owner {user}\n"), &format!("owner {owner}\n"))
 }
 
-/// Moves each task comment in a plan to the end of the previous line. If `replace_owner` has changed
-/// the length of a line, keeps as much of its comment as fits with either owner.
+/// Moves each task comment in a plan to the end of the previous line. A line with an owner also loses
+/// the task's location, because the length of the user's name decides whether that fits.
 pub(crate) fn join_comments(plan: &str) -> String {
-    const PLAN_WIDTH: usize = 120;
-    let joined = regex::Regex::new(r"\n +# ").unwrap().replace_all(plan, "  # ");
-    let entry = regex::Regex::new(r"(?m)^(.*owner (\S+))(  # .*?)( \(\S+:\d+\))?$").unwrap();
-    let shorten = |found: &regex::Captures<'_>| {
-        let group_length = if found[2].contains(':') { 1 + current_id("-gn").len() } else { 0 };
-        let real_length = current_id("-un").len() + group_length;
-        let width = PLAN_WIDTH - real_length.saturating_sub(found[2].len());
-        let fits = |line: &String| real_length == found[2].len() || line.chars().count() < width;
-        let choices = [found[0].to_owned(), found[1].to_owned() + &found[3]];
-        choices.into_iter().find(fits).unwrap_or_else(|| found[1].to_owned())
-    };
-    entry.replace_all(&joined, shorten).into_owned()
+    let joined = regex::Regex::new(r"\n +(# |owner )").unwrap();
+    let joined = joined.replace_all(
+        plan,
+        |found: &regex::Captures<'_>| {
+            if &found[1] == "# " { "  # " } else { " owner " }
+        },
+    );
+    let location = regex::Regex::new(r"(?m)^(.*owner .*  # .*?) \(\S+:\d+\)$").unwrap();
+    location.replace_all(&joined, "$1").into_owned()
 }
 
 fn current_id(option: &str) -> String {

@@ -111,10 +111,10 @@ impl<'c> SectionWriter<'c> {
                     last_sign = Some(line.sign);
                     let mut wrapped = self.lay_out(line, summary.unknown.is_some(), margin);
                     if let Some(task) = task.take() {
-                        // Without an option that shows more, the task is never left out.
-                        let is_required = self.long_files == LongFiles::Complete
+                        // Without an option that shows more, the location is never left out.
+                        let needs_location = self.long_files == LongFiles::Complete
                             || !matches!(line.sign, Sign::Change(_));
-                        add_task_comment(&mut wrapped, task, is_required, paint);
+                        add_task_comment(&mut wrapped, task, needs_location, paint);
                     }
                     out.push_str(&wrapped.finish());
                 }
@@ -204,13 +204,17 @@ fn colour_of(sign: Sign) -> fn(Paint, &str) -> String {
     }
 }
 
-/// Appends `# <task> (<file:line>)`. Unless it `is_required`, only as much is added as fits on the
-/// line.
-fn add_task_comment(line: &mut WrappedLine, task: TaskLabel<'_>, is_required: bool, paint: Paint) {
+/// Appends `# <task> (<file:line>)`, on the next line if necessary. Unless it `needs_location`, the
+/// name alone is added if that saves a line.
+fn add_task_comment(
+    line: &mut WrappedLine,
+    task: TaskLabel<'_>,
+    needs_location: bool,
+    paint: Paint,
+) {
     let name = format!("# {}", escape_single_line(task.name));
     let complete = format!("{name} ({})", escape_single_line(task.location));
-    let comment = [complete, name].into_iter().find(|text| is_required || line.has_room_for(text));
-    if let Some(comment) = comment {
-        line.add_sentence("  ", &comment, |text| paint.dim(text));
-    }
+    let has_room_only_for_name = !line.has_room_for(&complete) && line.has_room_for(&name);
+    let comment = if has_room_only_for_name && !needs_location { name } else { complete };
+    line.add_sentence("  ", &comment, |text| paint.dim(text));
 }

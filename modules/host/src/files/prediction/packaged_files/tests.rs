@@ -20,6 +20,10 @@ const LARGE: &str = "/etc/zucchini/large";
 const UNLISTED: &str = "/etc/zucchini/other.conf";
 
 fn install(host: &mut Host, has_scripts: bool) {
+    install_below(host, "", (0, 0), has_scripts);
+}
+
+fn install_below(host: &mut Host, root: &str, (uid, gid): (u32, u32), has_scripts: bool) {
     host.set_observes(true);
     let package = Package::new(false).observed_as("zucchini");
     host.overlay.add_step("the package zucchini", Footprint::Package(package));
@@ -31,9 +35,17 @@ fn install(host: &mut Host, has_scripts: bool) {
         (LARGE, PackagedKind::File(None), 0o640),
     ];
     let files = files.map(|(path, kind, mode)| {
-        (path.into(), PackagedFile { kind, mode, uid: Some(0), gid: Some(0) })
+        (
+            format!("{root}{path}").into(),
+            PackagedFile { kind, mode, uid: Some(uid), gid: Some(gid) },
+        )
     });
-    let contents = PackageContents { files: files.into(), has_scripts, archive_bytes: 0 };
+    let parent =
+        PackagedFile { kind: PackagedKind::Directory, mode: 0o755, uid: Some(uid), gid: Some(gid) };
+    let parents = [root.into(), format!("{root}/etc").into()].map(|path| (path, parent.clone()));
+    let parents = parents.into_iter().filter(|_| !root.is_empty());
+    let contents =
+        PackageContents { files: parents.chain(files).collect(), has_scripts, archive_bytes: 0 };
     host.overlay.observed_packages().last().unwrap().set_contents(Some(contents));
 }
 
@@ -75,16 +87,21 @@ fn only_a_package_with_scripts_may_create_other_paths() {
 #[test]
 fn removals_hide_only_the_files_of_earlier_packages() {
     let mut harness = TestHost::new();
+    // A plan predicts missing permissions too, so the parents must belong to the test's user.
+    let root = "/usr/lib/zucchini";
+    let owner = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
+    let [directory, config, link, large] =
+        [DIRECTORY, CONFIG, LINK, LARGE].map(|path| format!("{root}{path}"));
     let host = &mut harness.host;
-    install(host, false);
-    put(host, LINK, Entry::Absent);
-    assert_eq!(host.files().list(Path::new(DIRECTORY)).unwrap().unwrap(), ["large", "main.conf"]);
-    put(host, DIRECTORY, Entry::Absent);
-    assert_eq!(exists(host, CONFIG), Some(false));
-    install(host, false);
-    assert_eq!(exists(host, CONFIG), Some(true));
+    install_below(host, root, owner, false);
+    put(host, &link, Entry::Absent);
+    assert_eq!(host.files().list(Path::new(&directory)).unwrap().unwrap(), ["large", "main.conf"]);
+    put(host, &directory, Entry::Absent);
+    assert_eq!(exists(host, &config), Some(false));
+    install_below(host, root, owner, false);
+    assert_eq!(exists(host, &config), Some(true));
     host.overlay.set_state(PACKAGE_KIND, "zucchini", Value::Null);
-    assert_eq!(exists(host, LARGE), None, "the package is removed again");
+    assert_eq!(exists(host, &large), None, "the package is removed again");
 }
 
 #[test]
