@@ -162,7 +162,7 @@ fn changes_or_error(ran: ModuleRunResult) -> Result<Vec<Change>, String> {
 }
 
 /// Modules whose examples fail in an empty directory, because they need input files. The playbooks
-/// in `tests/contract` provide those.
+/// in `tests/hosts/contract` provide those.
 const NEED_INPUT_FILES: [&str; 11] = [
     "assemble",
     "deploy_helper",

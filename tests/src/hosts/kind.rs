@@ -5,7 +5,7 @@ use crate::program::repository_root;
 use clap::ValueEnum;
 use std::path::PathBuf;
 
-/// A kind of test host: a Debian release, extra packages, and a setup script in `tests/kinds`.
+/// A kind of test host: a Debian release, extra packages, and a setup script in `tests/hosts/kinds`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
@@ -43,7 +43,7 @@ impl Kind {
             Kind::Dnf => "dnf.sh",
             Kind::Firewalld => "firewalld.sh",
         };
-        Some(repository_root().join("tests/kinds").join(name))
+        Some(repository_root().join("tests/hosts/kinds").join(name))
     }
 
     pub(super) fn release(self) -> Release {

@@ -1,10 +1,10 @@
 //! The module contract on real hosts: a saved plan lists every change and applies, and a second
 //! apply changes nothing. A diff and the ledger name the same resources as the plan.
 //!
-//! Each test runs the playbook `tests/contract/GROUP.yaml`, after `tests/contract/setup/GROUP.yaml`
+//! Each test runs the playbook `tests/hosts/contract/GROUP.yaml`, after `tests/hosts/contract/setup/GROUP.yaml`
 //! if that exists. Every task needs a unique name and must change something, unless its module is
 //! read-only. A task that reports a change on every run needs the tag `not_idempotent`. Modules
-//! that cannot run on a test host are listed in `tests/contract/not-covered.yaml`.
+//! that cannot run on a test host are listed in `tests/hosts/contract/not-covered.yaml`.
 //!
 //! Each distinct package list builds an image layer, so reuse the list of another test if possible.
 
@@ -33,7 +33,7 @@ struct Task {
 }
 
 fn contract_dir() -> PathBuf {
-    program::repository_root().join("tests/contract")
+    program::repository_root().join("tests/hosts/contract")
 }
 
 fn read_yaml(path: &Path) -> Value {
@@ -192,7 +192,7 @@ fn every_module_is_covered_or_listed() {
         .collect();
     assert!(
         missing.is_empty(),
-        "add these modules to a playbook in tests/contract, or to {NOT_COVERED_FILE}: {missing:?}"
+        "add these modules to a playbook in tests/hosts/contract, or to {NOT_COVERED_FILE}: {missing:?}"
     );
 }
 

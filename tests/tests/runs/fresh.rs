@@ -42,7 +42,7 @@ fn lines_to_write(playbook: &Value) -> Vec<String> {
 #[ignore = "needs test hosts"]
 fn usual_playbooks_show_what_they_will_write() {
     let hosts = Hosts::for_test(1, &[]);
-    let directory = program::repository_root().join("tests/fresh");
+    let directory = program::repository_root().join("tests/hosts/fresh");
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let inventory = home.path().join("hosts.yaml").display().to_string();

@@ -3,10 +3,10 @@
   gather_facts: false
   tasks:
     - name: Create the image app:1 and use it for pods
-      shell: "{{ (lookup('file', '../../differential/modules/containers.podman.podman_pod.yaml') | from_yaml).once }}"
+      shell: "{{ (lookup('file', '../../../differential/modules/containers.podman.podman_pod.yaml') | from_yaml).once }}"
       args: {chdir: /root}
     - name: Create the Flatpak remote own
-      shell: "{{ (lookup('file', '../../differential/modules/community.general.flatpak.yaml') | from_yaml).once }}"
+      shell: "{{ (lookup('file', '../../../differential/modules/community.general.flatpak.yaml') | from_yaml).once }}"
       args: {chdir: /root}
     - name: Create a build context and a Flatpak remote file
       shell: |

@@ -5,7 +5,7 @@
     - name: Create the fixture directory
       file: {path: /root/files, state: directory}
     - name: Create a Subversion repository
-      shell: "{{ (lookup('file', '../../differential/modules/subversion.yaml') | from_yaml).once }}"
+      shell: "{{ (lookup('file', '../../../differential/modules/subversion.yaml') | from_yaml).once }}"
       args: {chdir: /root}
     - name: Create a Git repository, a Makefile and a supervised program
       shell: |

@@ -8,6 +8,6 @@
         mkdir -p /etc/rpm
         echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros
     - name: Create the repositories
-      shell: "{{ lookup('file', '../../differential/modules/files/rpms.sh') }}"
+      shell: "{{ lookup('file', '../../../differential/modules/files/rpms.sh') }}"
     - name: Add a repository to zypper
       shell: zypper -q addrepo --no-gpgcheck file:///srv/rpm tests && zypper -q refresh

@@ -3,7 +3,7 @@
   gather_facts: false
   tasks:
     - name: Keep NetworkManager away from the host's interfaces
-      shell: "{{ (lookup('file', '../../differential/modules/community.general.nmcli.yaml') | from_yaml).once }}"
+      shell: "{{ (lookup('file', '../../../differential/modules/community.general.nmcli.yaml') | from_yaml).once }}"
       args: {chdir: /root}
     - name: Start the daemons and create the pool
       shell: |

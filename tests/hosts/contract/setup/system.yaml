@@ -3,7 +3,7 @@
   gather_facts: false
   tasks:
     - name: Create the init script sv
-      shell: "{{ (lookup('file', '../../differential/modules/sysvinit.yaml') | from_yaml).once }}"
+      shell: "{{ (lookup('file', '../../../differential/modules/sysvinit.yaml') | from_yaml).once }}"
       args: {chdir: /root}
     - name: Configure a kernel module
       copy: {dest: /etc/modules-load.d/example.conf, content: "example\n"}

@@ -3,7 +3,7 @@
   gather_facts: false
   tasks:
     - name: Create wheels and a virtualenv
-      shell: "{{ (lookup('file', '../../differential/modules/pip.yaml') | from_yaml).once }}"
+      shell: "{{ (lookup('file', '../../../differential/modules/pip.yaml') | from_yaml).once }}"
       args: {chdir: /root}
     - name: Create a gem, an npm package and a Composer project
       shell: |
