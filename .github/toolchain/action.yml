@@ -5,6 +5,9 @@ inputs:
   targets:
     description: Additional Rust targets, separated by commas
     default: ""
+  nextest:
+    description: Also download the cargo-nextest that .config/nextest.toml names, for x86-64 Linux
+    default: "false"
 runs:
   using: composite
   steps:
@@ -15,3 +18,8 @@ runs:
         version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
         rustup toolchain install "$version" --no-self-update --profile minimal --component clippy,rustfmt ${TARGETS:+--target "$TARGETS"}
         echo "RUSTUP_TOOLCHAIN=$version" >>"$GITHUB_ENV"
+    - if: inputs.nextest == 'true'
+      shell: bash
+      run: |
+        version=$(sed -n 's/^nextest-version = "\(.*\)"/\1/p' .config/nextest.toml)
+        curl --proto '=https' -LsSf "https://get.nexte.st/$version/linux" | tar -xzf - -C "${CARGO_HOME:-$HOME/.cargo}/bin"

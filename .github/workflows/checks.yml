@@ -11,19 +11,36 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   tests:
+    name: ${{ matrix.part }}
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [local, api, hosts 1/3, hosts 2/3, hosts 3/3]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
     # Test hosts need root on Debian. They are containers too, with overlays that cannot be on the overlay of this one.
     container:
       image: rust:1-bookworm
       options: --privileged --init --cgroupns=host --volume /var/cache/engine-tests --volume /tmp
+    env:
+      # `.ci/run` works in this home directory.
+      WORK: /home/integration-tests
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - uses: ./.github/toolchain
-      - run: git config --system --add safe.directory "$PWD"
-      - run: .ci/run
+        with:
+          nextest: true
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: |
+            ${{ env.WORK }}/.cargo/registry
+            ${{ env.WORK }}/engine/target
+          key: ${{ matrix.part == 'api' && 'api' || 'tests' }}-${{ hashFiles('Cargo.toml', 'Cargo.lock', '.cargo/config.toml') }}
+      - run: .ci/run ${{ matrix.part }}
+      - name: Keep only the dependencies for the cache
+        run: cd "$WORK/engine" && CARGO_HOME=$WORK/.cargo cargo clean --workspace --profile quick
 
   macos:
     # A release builds macOS itself, and publishes the Linux packages even if that fails.

@@ -221,9 +221,14 @@ fn variables<'a>(
 
 #[test]
 fn settings_are_current() {
-    /// `engine` sets these for its own processes and builds.
-    const INTERNAL: [&str; 4] =
-        ["ENGINE_AGENT_BUILD_ID", "ENGINE_ASKPASS", "ENGINE_ASSUME_FAR", "ENGINE_BUILD_VERSION"];
+    /// `engine` sets these for its own processes and builds, or only debug builds read them.
+    const INTERNAL: [&str; 5] = [
+        "ENGINE_AGENT_BUILD_ID",
+        "ENGINE_ASKPASS",
+        "ENGINE_ASSUME_FAR",
+        "ENGINE_BUILD_VERSION",
+        "ENGINE_TEST_WEAK_FINGERPRINTS",
+    ];
     let crates = std::fs::read_dir(engine_path("")).unwrap().map(|entry| entry.unwrap().path());
     let crates = crates.chain([engine_path("")]);
     let modules = Vec::from_iter(crates.flat_map(|path| product_modules(&path.join("src"))));

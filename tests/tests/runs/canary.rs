@@ -135,8 +135,8 @@ fn assert_no_leaks(hosts: &Hosts, index: usize, modules: &[&Value]) {
     );
     std::fs::copy(binary_path("engine"), root.join("usr/local/bin/engine")).unwrap();
     let run = |line: &str| {
-        let set_options =
-            "way='-i hosts.json --vault-password-file hosts.json'; with=\"$way site.json\"";
+        let set_options = "export ENGINE_TEST_WEAK_FINGERPRINTS=1; \
+            way='-i hosts.json --vault-password-file hosts.json'; with=\"$way site.json\"";
         let output = hosts.run(index, &format!("cd /srv/case; {set_options}; {line}")).unwrap();
         String::from_utf8_lossy(&output.stdout).into_owned()
             + &String::from_utf8_lossy(&output.stderr)
