@@ -5,6 +5,7 @@ use language::diagnostic::{Diagnostic, Result};
 use language::files::file_read_error;
 use language::source::{Source, SourceLocation};
 use language::yaml::{self, Data, Node};
+use protocol::unstable::expand_home;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
@@ -598,14 +599,6 @@ pub fn is_valid_role_name(name: &str) -> bool {
     !name.starts_with(['.', '-'])
         && !name.is_empty()
         && name.chars().all(|character| character.is_alphanumeric() || "._- ".contains(character))
-}
-
-/// Expands a leading `~/` to `$HOME`.
-fn expand_home(path: &str) -> PathBuf {
-    match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
-        (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
-        _ => path.into(),
-    }
 }
 
 /// Returns a value as a string. YAML parses a version such as `1.10` as a number, so its source

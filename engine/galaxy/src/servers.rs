@@ -6,6 +6,7 @@ use host::clients::http::{
 };
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
+use protocol::unstable::expand_home;
 use serde_json::Value as Json;
 use std::fmt;
 use std::path::Path;
@@ -200,8 +201,7 @@ pub fn from_config(setting: SettingLookup<'_>, options: &Options) -> Result<Vec<
 fn stored_token(setting: SettingLookup<'_>) -> Option<String> {
     let path = setting("ANSIBLE_GALAXY_TOKEN_PATH", "galaxy", "token_path")
         .unwrap_or_else(|| "~/.ansible/galaxy_token".into());
-    let home = std::env::var("HOME").unwrap_or_default();
-    let text = std::fs::read_to_string(path.replacen('~', &home, 1)).ok()?;
+    let text = std::fs::read_to_string(expand_home(path)).ok()?;
     let token_file: std::collections::BTreeMap<String, serde_yaml::Value> =
         serde_yaml::from_str(&text).ok()?;
     token_file

@@ -1,7 +1,7 @@
 //! Checks the controller's memory, disk space and ports before machines start.
 
 use crate::error::{io_error, output_of, system_error};
-use crate::spec::format_size;
+use formats::size::{SizeStyle, format_size};
 use language::diagnostic::Result;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
@@ -15,8 +15,8 @@ pub(crate) fn check_memory(needed_bytes: u64) -> Result<()> {
     };
     let error = system_error("there is not enough memory for the machines").note(format!(
         "they need {}, and {} is available",
-        format_size(needed_bytes),
-        format_size(available)
+        format_size(needed_bytes, SizeStyle::Declared),
+        format_size(available, SizeStyle::Declared)
     ));
     Err(Box::new(error.hint("lower `memory` or `count`, or stop other machines")))
 }
@@ -45,8 +45,8 @@ pub(crate) fn check_disk(directory: &Path, needed_bytes: u64) -> Result<()> {
         system_error(format!("there is not enough disk space in `{}`", directory.display())).note(
             format!(
                 "{} is needed, and {} is available",
-                format_size(needed_bytes),
-                format_size(available)
+                format_size(needed_bytes, SizeStyle::Declared),
+                format_size(available, SizeStyle::Declared)
             ),
         );
     Err(Box::new(

@@ -1,6 +1,7 @@
 //! A machine's virtual hardware, as declared and as recorded.
 
 use formats::shell::quoted;
+use formats::size::{SizeStyle, format_size};
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
@@ -103,12 +104,13 @@ impl Spec {
 
     /// Returns the other settings by name, formatted for a plan.
     pub(crate) fn fields(&self) -> [(&'static str, String); 7] {
-        let disks: Vec<String> = self.disk_bytes.iter().copied().map(format_size).collect();
+        let disks: Vec<String> =
+            self.disk_bytes.iter().map(|bytes| format_size(*bytes, SizeStyle::Declared)).collect();
         [
             ("image", self.image.clone()),
             ("arch", self.arch.name().to_owned()),
             ("cpus", self.cpus.to_string()),
-            ("memory", format_size(self.memory_bytes)),
+            ("memory", format_size(self.memory_bytes, SizeStyle::Declared)),
             ("disks", disks.join(" + ")),
             ("private_ip", self.private_ip.to_string()),
             ("ssh_port", self.ssh_port.map_or_else(|| "any".to_owned(), |port| port.to_string())),
@@ -126,12 +128,4 @@ pub(crate) fn parse_size(text: &str) -> Option<u64> {
         _ => return None,
     };
     number.parse::<u64>().ok()?.checked_mul(factor).filter(|bytes| (1..1 << 50).contains(bytes))
-}
-
-pub(crate) fn format_size(bytes: u64) -> String {
-    if bytes >= GIB && bytes.is_multiple_of(GIB) {
-        format!("{} GiB", bytes / GIB)
-    } else {
-        format!("{} MiB", bytes / MIB)
-    }
 }

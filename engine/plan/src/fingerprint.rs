@@ -6,6 +6,7 @@
 
 use crate::calls::Outline;
 pub use crate::event::Fingerprint;
+use data_encoding::HEXLOWER;
 use host::review::{FINGERPRINT_BYTES, fingerprint};
 use language::files::checkout;
 use protocol::change::{Change, Field};
@@ -24,6 +25,16 @@ pub use crate::compat::fingerprint::*;
 
 /// The number of PBKDF2-HMAC-SHA256 rounds for secrets.
 const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("the round count is not zero");
+
+/// Returns the number of rounds. The secret canary test fingerprints thousands of secrets, so a build
+/// with debug assertions lets it use one round. Release builds do not contain that choice.
+fn pbkdf2_rounds() -> NonZeroU32 {
+    #[cfg(debug_assertions)]
+    if std::env::var_os("ENGINE_TEST_WEAK_FINGERPRINTS").is_some() {
+        return NonZeroU32::MIN;
+    }
+    PBKDF2_ROUNDS
+}
 
 impl Fingerprint {
     /// Returns true if both fingerprints have the same new value, apart from the path of the
@@ -159,19 +170,15 @@ impl Fingerprinter {
             let mut out = [0; FINGERPRINT_BYTES];
             pbkdf2::derive(
                 PBKDF2_HMAC_SHA256,
-                PBKDF2_ROUNDS,
+                pbkdf2_rounds(),
                 self.key.as_bytes(),
                 &bytes,
                 &mut out,
             );
-            hex(&out)
+            HEXLOWER.encode(&out)
         };
         cache_entry.get_or_init(derive_hash).clone()
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|b| format!("{b:02x}")).collect()
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use language::diagnostic::{Diagnostic, Result};
 use language::source::SourceLocation;
 use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::{Data, Node};
+use protocol::unstable::expand_home;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
@@ -448,7 +449,7 @@ fn role_search_dirs(
 ) -> Vec<PathBuf> {
     let mut directories = vec![playbook_dir.join("roles")];
     if roles_path.is_empty() {
-        directories.extend(ROLES_PATH.iter().map(|path| expand_home(path)));
+        directories.extend(ROLES_PATH.iter().map(expand_home));
     } else {
         directories.extend(roles_path.iter().cloned());
     }
@@ -508,14 +509,6 @@ fn collection_role_paths(
 fn bundled_role_path(name: &str) -> Option<PathBuf> {
     let (collection, role) = split_role_name(name)?;
     Some(bundled_collection_dir(&collection)?.join(role)).filter(|path| path.is_dir())
-}
-
-/// Expands a leading `~/` in a path.
-fn expand_home(path: &str) -> PathBuf {
-    match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
-        (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
-        _ => PathBuf::from(path),
-    }
 }
 
 fn role_not_found_error(name: &str, directories: &[PathBuf]) -> Diagnostic {

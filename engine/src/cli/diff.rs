@@ -38,6 +38,7 @@ use language::vault::{PasswordSource, VaultPassword};
 use outcome::Outcome;
 use plan::annotations::{self, Annotations};
 use plan::saved::{Commits, Extras, PlanOptions, SavedPlan};
+use protocol::unstable::expand_home;
 use report::plan::text::Style;
 pub(super) use request::EvaluationRequest;
 use run::declarations::Snapshot;
@@ -256,8 +257,7 @@ impl Diff {
 
 /// Returns true if a password source is an executable file that the repository contains or links to.
 fn may_run_code_from(repository: &Path, source: &str) -> bool {
-    let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-    let path = source.strip_prefix("~/").map_or_else(|| source.into(), |rest| home.join(rest));
+    let path = expand_home(source);
     let is_executable = path.metadata().is_ok_and(|found| found.permissions().mode() & 0o111 != 0);
     let is_inside =
         |path: &Path| path.canonicalize().is_ok_and(|canonical| canonical.starts_with(repository));

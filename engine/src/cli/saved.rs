@@ -10,6 +10,7 @@ use super::setup::options::{
 use super::setup::runtime::runtime;
 use super::setup::session::Session;
 use super::undo;
+use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
 use language::files::{checkout, inputs};
@@ -84,7 +85,7 @@ pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
             Diagnostic::new(Kind::System, "cannot generate a key for the plan").note(e.to_string()),
         ]
     })?;
-    Ok(key.iter().map(|b| format!("{b:02x}")).collect())
+    Ok(HEXLOWER.encode(&key))
 }
 
 /// Returns the path of the root of this clone of the project.

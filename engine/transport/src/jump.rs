@@ -2,6 +2,7 @@
 //! arrive at once (`MaxStartups` in sshd_config(5)), but forwards any number over one connection.
 
 use super::{Ssh, quote};
+use data_encoding::HEXLOWER;
 use fancy_regex::Regex;
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
@@ -202,7 +203,7 @@ pub(super) async fn shared_connection_args(
     }
     let jump = JumpHost::find(&args, client)?;
     let digest = Sha256::digest(format!("{}{}", jump.program, jump.args_with_forward));
-    let name: String = digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect();
+    let name: String = HEXLOWER.encode(&digest[..10]);
     let socket = socket_dir.join(name);
     let unshareable_sockets = || UNSHAREABLE_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
     let _lock = super::ssh::lock_file(socket.with_extension("lock")).await.ok()?;

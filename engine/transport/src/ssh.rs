@@ -7,6 +7,7 @@ use super::{
     Ssh, StartError, cannot_start_error, ciphers, jump, ssh_errors, validate_host_or_user_name,
     validate_user_name,
 };
+use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::ffi::OsString;
@@ -455,7 +456,7 @@ fn control_socket_name(host: &str, ssh: &Ssh, client: &str) -> String {
         ssh.host_key_checking,
     );
     let digest = Sha256::digest(format!("{identity:?}"));
-    digest.iter().take(10).map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&digest[..10])
 }
 
 /// Returns the private directory for control sockets.

@@ -3,6 +3,7 @@
 use super::channel::last_lines;
 use super::{Ssh, quote};
 use language::diagnostic::{Diagnostic, Kind};
+use protocol::unstable::expand_home;
 use protocol::unstable::name_service::{self, Key};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -290,10 +291,7 @@ fn reported_key_problem(stderr_text: &str) -> Option<(String, String)> {
 /// never read the private key, and it cannot prompt for a passphrase.
 fn unreported_key_problem(ssh: &Ssh) -> Option<(String, String)> {
     let file = ssh.key_file.as_ref()?;
-    let path = match file.strip_prefix("~/") {
-        Some(rest) => Path::new(&std::env::var_os("HOME")?).join(rest),
-        None => file.into(),
-    };
+    let path = expand_home(file);
     let metadata = std::fs::metadata(&path).ok()?;
     if metadata.mode() & 0o077 != 0 && metadata.uid() == rustix::process::geteuid().as_raw() {
         return Some((

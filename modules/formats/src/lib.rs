@@ -18,5 +18,6 @@ pub mod python_ini;
 pub mod python_regex;
 pub mod sealed_stream;
 pub mod shell;
+pub mod size;
 pub mod test_support;
 pub mod xml;

@@ -6,6 +6,7 @@ mod caseless;
 pub mod change;
 mod compat;
 pub mod hash_map;
+mod home;
 pub mod ledger;
 pub mod listing;
 pub mod messages;

@@ -8,6 +8,7 @@ pub mod name_service {
     pub use crate::name_service::*;
 }
 pub use crate::arguments::support::Support;
+pub use crate::home::{expand_home, expand_home_with};
 
 pub mod private_keys {
     pub use crate::value::private_keys::*;

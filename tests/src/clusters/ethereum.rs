@@ -1,8 +1,8 @@
 //! The Ethereum client, packaged by the playbook's own script.
 
 use crate::hosts::cache_dir;
-use crate::links::hex;
 use crate::program::repository_root;
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::path::PathBuf;
@@ -16,8 +16,8 @@ pub fn client_archive() -> PathBuf {
     let directory = repository_root().join("playbooks/ethereum");
     let package_lock = std::fs::read(directory.join("roles/ethereum/files/package-lock.json"))
         .unwrap_or_else(|e| panic!("{}: {e}", directory.display()));
-    let path =
-        cache_dir().join(format!("ethereumjs-{}.tar.gz", hex(&Sha256::digest(package_lock)[..4])));
+    let path = cache_dir()
+        .join(format!("ethereumjs-{}.tar.gz", HEXLOWER.encode(&Sha256::digest(package_lock)[..4])));
     // Tests may request it concurrently and the archive is not reproducible, so never replace one
     // that another test has applied.
     let lock =

@@ -1,6 +1,7 @@
 //! Node keys in geth's format, and the enode URLs that identify nodes.
 
-use crate::links::{hex, random};
+use crate::links::random;
+use data_encoding::HEXLOWER;
 use k256::ecdsa::signature::{Signer, Verifier};
 use k256::ecdsa::{Signature, SigningKey, VerifyingKey};
 use std::fmt::{Display, Formatter};
@@ -35,18 +36,18 @@ impl Key {
 
     /// Returns the private key as hexadecimal digits.
     pub fn private_hex(&self) -> String {
-        hex(&self.0.to_bytes())
+        HEXLOWER.encode(&self.0.to_bytes())
     }
 
     /// Returns the node ID: the uncompressed public point without its first byte.
     pub fn id(&self) -> String {
-        hex(&self.0.verifying_key().to_encoded_point(false).as_bytes()[1..])
+        HEXLOWER.encode(&self.0.verifying_key().to_encoded_point(false).as_bytes()[1..])
     }
 
     /// Signs a message.
     pub fn sign(&self, message: &str) -> String {
         let signature: Signature = self.0.sign(message.as_bytes());
-        hex(&signature.to_bytes())
+        HEXLOWER.encode(&signature.to_bytes())
     }
 }
 

@@ -4,6 +4,7 @@
 //! line of JSON. After that, each sends an empty line as a heartbeat, and a silent connection is
 //! considered dead.
 
+use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -43,11 +44,6 @@ pub fn random<const N: usize>() -> std::io::Result<[u8; N]> {
     let mut bytes = [0; N];
     std::fs::File::open("/dev/urandom")?.read_exact(&mut bytes)?;
     Ok(bytes)
-}
-
-/// Lower-case hexadecimal.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|b| format!("{b:02x}")).collect()
 }
 
 /// Locks a mutex, ignoring poisoning.
@@ -101,7 +97,7 @@ impl<I: Identity> PeerConnections<I> {
         stream.set_read_timeout(Some(PEER_TIMEOUT)).map_err(to_message)?;
         let mut writer = stream.try_clone().map_err(to_message)?;
         let mut reader = BufReader::new(stream);
-        let challenge = hex(&random::<32>().map_err(to_message)?);
+        let challenge = HEXLOWER.encode(&random::<32>().map_err(to_message)?);
         send(&mut writer, &json!({"challenge": challenge}))?;
         let theirs = receive(&mut reader)?;
         let theirs =

@@ -40,8 +40,13 @@ impl fmt::Display for Envelope {
             Some(id) => writeln!(f, "{VAULT_PREFIX}1.2;AES256;{id}")?,
             None => writeln!(f, "{VAULT_PREFIX}1.1;AES256")?,
         }
-        let inner = format!("{}\n{}\n{}", hex(&self.salt), hex(&self.hmac), hex(&self.ciphertext));
-        let body = hex(inner.as_bytes());
+        let inner = format!(
+            "{}\n{}\n{}",
+            HEXLOWER.encode(&self.salt),
+            HEXLOWER.encode(&self.hmac),
+            HEXLOWER.encode(&self.ciphertext)
+        );
+        let body = HEXLOWER.encode(inner.as_bytes());
         for line in body.as_bytes().chunks(LINE_WIDTH) {
             writeln!(f, "{}", String::from_utf8_lossy(line))?;
         }
@@ -72,10 +77,6 @@ impl FromStr for Envelope {
         let mut part = || parts.next().unwrap_or(Err(Malformed("it ends too early")));
         Ok(Envelope { id, salt: part()?, hmac: part()?, ciphertext: part()? })
     }
-}
-
-pub(super) fn hex(bytes: &[u8]) -> String {
-    HEXLOWER.encode(bytes)
 }
 
 pub(super) fn unhex(text: &str) -> Result<Vec<u8>, Malformed> {

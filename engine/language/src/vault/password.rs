@@ -3,8 +3,9 @@
 use super::{DEFAULT_ID, Vault, VaultPassword};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::locks::lock;
+use protocol::unstable::expand_home;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
@@ -99,14 +100,6 @@ pub fn read_passwords(
         }
     }
     if secrets.is_empty() && !errors.is_empty() { Err(errors) } else { Ok((secrets, errors)) }
-}
-
-/// Expands a leading `~/` to the home directory.
-fn expand_home(path: &str) -> PathBuf {
-    match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
-        (Some(rest), Some(home)) => Path::new(&home).join(rest),
-        _ => PathBuf::from(path),
-    }
 }
 
 /// Reads a password file, trimmed and decrypted with `known_secrets` if it is vaulted. An

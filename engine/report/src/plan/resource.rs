@@ -3,6 +3,7 @@
 
 use super::new_content::NewContent;
 use super::outline;
+use formats::size::{SizeStyle, format_size};
 use host::files::content::desired::{is_displayed_digest, parse_displayed_digest};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, PACKAGE_LISTS};
@@ -52,7 +53,9 @@ impl Attributes {
                 if !outline::is_replaced_by_versions(change, field) {
                     let label =
                         if change.action == Action::Create { "size" } else { "new content of" };
-                    attributes.short.push(format!("{label} {}", format_size(size)));
+                    attributes
+                        .short
+                        .push(format!("{label} {}", format_size(size, SizeStyle::Rounded)));
                 }
                 continue;
             }
@@ -121,14 +124,6 @@ fn binary_content_size(field: &PlannedField) -> Option<u64> {
         && !is_unknown(&field.before);
     let (_, size) = parse_displayed_digest(field.after.as_str()?)?;
     (field.name == "content" && !replaces_text).then_some(size)
-}
-
-fn format_size(bytes: u64) -> String {
-    match bytes {
-        0..1024 => format!("{bytes} bytes"),
-        1024..1_048_576 => format!("{:.1} KiB", bytes as f64 / 1024.0),
-        _ => format!("{:.1} MiB", bytes as f64 / 1_048_576.0),
-    }
 }
 
 /// Appends a change to `lines`. It is merged into the last line if it concerns the same resource,

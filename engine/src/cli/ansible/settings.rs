@@ -4,6 +4,7 @@ use crate::cli::setup::config::Config;
 use clap::{Parser, Subcommand, ValueEnum};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use protocol::arguments::FromValue;
+use protocol::unstable::expand_home;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeSet;
@@ -166,13 +167,8 @@ impl Setting {
         directory: &Path,
         origin: &str,
     ) -> Result<Value, Box<Diagnostic>> {
-        let path = |text: &str| {
-            let home = || std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-            let path = text
-                .strip_prefix("~/")
-                .map_or_else(|| directory.join(text), |rest| home().join(rest));
-            Value::from(path.display().to_string())
-        };
+        let path =
+            |text: &str| Value::from(directory.join(expand_home(text)).display().to_string());
         let text = text.trim();
         let parts =
             |separator| text.split(separator).map(str::trim).filter(|part| !part.is_empty());

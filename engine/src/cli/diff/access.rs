@@ -3,6 +3,7 @@
 use super::comparison::Revisions;
 use super::request::EvaluationRequest;
 use super::tree::{contains_dependencies, normalize};
+use protocol::unstable::expand_home;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -55,13 +56,6 @@ pub(super) struct SandboxAccess<'a> {
     external_paths: Vec<PathBuf>,
 }
 
-fn expand_home(path: &Path) -> PathBuf {
-    match (path.strip_prefix("~"), std::env::var_os("HOME")) {
-        (Ok(rest), Some(home)) => Path::new(&home).join(rest),
-        _ => path.to_owned(),
-    }
-}
-
 impl<'a> SandboxAccess<'a> {
     /// Starts with the installed roles and collections.
     pub(super) fn new(
@@ -71,8 +65,7 @@ impl<'a> SandboxAccess<'a> {
         let untracked = revisions.repository.untracked(true)?;
         let is_installed = |path: &&PathBuf| contains_dependencies(&revisions.root().join(path));
         let shared_untracked = untracked.iter().filter(is_installed).cloned().collect();
-        let external_paths =
-            INSTALLED_DIRECTORIES.iter().map(|path| expand_home(Path::new(path))).collect();
+        let external_paths = INSTALLED_DIRECTORIES.iter().map(expand_home).collect();
         Ok(SandboxAccess { revisions, project, untracked, shared_untracked, external_paths })
     }
 

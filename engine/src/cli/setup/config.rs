@@ -5,6 +5,7 @@ use inventory::{GroupNames, ReadOptions, Unmatched};
 use language::diagnostic::Result;
 use language::unstable::core_version::{self, CoreVersion};
 use language::vault::Vault;
+use protocol::unstable::expand_home;
 use run::vars::{FactCache, Gathering};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -298,20 +299,12 @@ impl Config {
     /// a relative path stays relative to the current directory.
     pub(crate) fn setting_path(&self, variable: &str, text: &str) -> PathBuf {
         let is_from_environment = std::env::var(variable).is_ok_and(|value| !value.is_empty());
-        if is_from_environment && !text.starts_with("~/") {
-            text.into()
-        } else {
-            self.resolve_path(text)
-        }
+        if is_from_environment { expand_home(text) } else { self.resolve_path(text) }
     }
 
     /// Resolves a path from the configuration: `~/` is expanded, and a relative path is resolved
     /// against the configuration file's directory.
     pub(crate) fn resolve_path(&self, text: &str) -> PathBuf {
-        match text.strip_prefix("~/") {
-            Some(rest) => std::env::var_os("HOME")
-                .map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),
-            None => self.directory.join(text),
-        }
+        self.directory.join(expand_home(text))
     }
 }

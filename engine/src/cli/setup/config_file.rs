@@ -7,6 +7,7 @@ use language::files::inputs;
 use language::files::trust::is_world_writable;
 use language::locks::lock;
 use language::source::Source;
+use protocol::unstable::expand_home;
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -23,19 +24,15 @@ pub(super) fn find() -> Option<PathBuf> {
         home.as_ref().map(|home| home.join(".ansible.cfg")),
         Some(PathBuf::from("/etc/ansible/ansible.cfg")),
     ];
-    path_from_environment(home.as_deref())
+    path_from_environment()
         .or_else(in_current_directory)
         .or_else(|| fallbacks.into_iter().flatten().find(|path| path.is_file()))
 }
 
 /// Returns the file that `ANSIBLE_CONFIG` specifies, directly or as the directory that contains
 /// `ansible.cfg`. Warns and returns `None` if it does not exist.
-fn path_from_environment(home: Option<&Path>) -> Option<PathBuf> {
-    let named =
-        PathBuf::from(std::env::var_os("ANSIBLE_CONFIG").filter(|value| !value.is_empty())?);
-    let named = home
-        .zip(named.strip_prefix("~").ok())
-        .map_or_else(|| named.clone(), |(home, rest)| home.join(rest));
+fn path_from_environment() -> Option<PathBuf> {
+    let named = expand_home(std::env::var_os("ANSIBLE_CONFIG").filter(|value| !value.is_empty())?);
     let path = if named.is_dir() { named.join(FILE_NAME) } else { named };
     if !path.exists() {
         warn_once(Diagnostic::input(format!(

@@ -5,6 +5,7 @@ use clap::Args;
 use language::diagnostic::Diagnostic;
 use language::vault::{PasswordSource, Vault, VaultPassword};
 use protocol::change::ResourcePattern;
+use protocol::unstable::expand_home;
 use report::profile::Profiler;
 use run::apply::PruneSettings;
 use run::unstable::PruneSelection;
@@ -91,9 +92,8 @@ impl VaultOptions {
         use std::os::unix::fs::PermissionsExt;
         let chosen_by_user = self.password_sources(&Config::default());
         let is_plain_file = |source: &str| {
-            let path =
-                if source.starts_with("~/") { config.resolve_path(source) } else { source.into() };
-            path.metadata()
+            expand_home(source)
+                .metadata()
                 .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 == 0)
         };
         let mut sources = self.password_sources(config);

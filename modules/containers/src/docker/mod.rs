@@ -126,18 +126,6 @@ pub(crate) fn parse_bytes(option: &str, text: &str) -> Result<i64, ModuleError> 
     Ok((number * 1024f64.powi(power)) as i64)
 }
 
-/// Formats a number of bytes for display, such as `1.5 MB`, using powers of 1000 as the Docker CLI
-/// does.
-pub(crate) fn format_size(bytes: i64) -> String {
-    let (mut number, mut unit) = (bytes as f64, 0);
-    while number >= 1000.0 && unit < 5 {
-        number /= 1000.0;
-        unit += 1;
-    }
-    let digits = if unit == 0 || number >= 100.0 { 0 } else { 1 };
-    format!("{number:.digits$} {}", ["B", "kB", "MB", "GB", "TB", "PB"][unit])
-}
-
 /// Returns the first 12 characters of an ID, without `sha256:`, as Docker's CLI shows it.
 pub(crate) fn short_id(id: &str) -> &str {
     let id = id.trim_start_matches("sha256:");
@@ -291,7 +279,6 @@ mod tests {
         ] {
             assert_eq!(parse_bytes("memory", text).unwrap(), size, "{text}");
         }
-        assert_eq!([512, 2_500_000, 123_456_789].map(format_size), ["512 B", "2.5 MB", "123 MB"]);
         assert!(parse_bytes("memory", "much").is_err() && parse_bytes("memory", "1X").is_err());
         for (text, time) in [
             ("1m30s", 90_000_000_000),

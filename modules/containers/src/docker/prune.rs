@@ -3,11 +3,12 @@
 mod filters;
 mod unused;
 
-use super::{api_minor_version, format_size, json_to_value, parse_bytes};
+use super::{api_minor_version, json_to_value, parse_bytes};
 use crate::arguments;
 use contract::module;
 use filters::Filters;
 pub(super) use filters::filters_parameter;
+use formats::size::{SizeStyle, format_size};
 use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
@@ -154,8 +155,9 @@ fn remove(
 ) -> Result<Removed, ModuleError> {
     let mut removed = Removed { kind, result_entries: Vec::new(), size: 0 };
     for object in prunable {
-        let shown_size =
-            object.size.map_or(Value::str("present"), |bytes| Value::from(format_size(bytes)));
+        let shown_size = object.size.map_or(Value::str("present"), |bytes| {
+            Value::from(format_size(bytes.max(0).unsigned_abs(), SizeStyle::Docker))
+        });
         let field = if object.size.is_some() { "size" } else { "state" };
         let change = Change::new(Action::Delete, kind, object.name.as_str()).field(
             field,
@@ -219,7 +221,11 @@ fn prune_build_cache(
     };
     let is_partial =
         args.builder_cache_filters.is_some() || args.builder_cache_keep_storage.is_some();
-    let shown_size = format!("{}{}", if is_partial { "up to " } else { "" }, format_size(unused));
+    let shown_size = format!(
+        "{}{}",
+        if is_partial { "up to " } else { "" },
+        format_size(unused.max(0).unsigned_abs(), SizeStyle::Docker)
+    );
     let change = Change::new(Action::Run, "command", "prune build cache").field(
         "size",
         shown_size,

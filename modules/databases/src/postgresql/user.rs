@@ -5,6 +5,7 @@ use crate::arguments;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use contract::module;
+use data_encoding::HEXLOWER;
 use hmac::{Hmac, Mac};
 use host::Host;
 use md5::{Digest, Md5};
@@ -450,7 +451,7 @@ fn same_setting(stored: &str, wanted: &str) -> bool {
 
 fn md5_password_hash(user: &str, password: &str) -> String {
     let digest = Md5::digest(format!("{password}{user}").as_bytes());
-    format!("md5{}", digest.iter().map(|b| format!("{b:02x}")).collect::<String>())
+    format!("md5{}", HEXLOWER.encode(&digest))
 }
 
 fn is_hash(password: &str) -> bool {

@@ -78,24 +78,16 @@ impl Host {
 
     /// Expands a leading `~` or `~user` in a path to the home directory.
     pub fn expand_home(&self, path: &str) -> PathBuf {
-        let Some(rest) = path.strip_prefix('~') else {
-            return PathBuf::from(std::ffi::OsString::from_vec(protocol::byte_text::to_raw_bytes(
-                path,
-            )));
-        };
-        let (user, tail) = rest.split_once('/').map_or((rest, None), |(u, t)| (u, Some(t)));
-        let home = if user.is_empty() {
-            let uid = rustix::process::geteuid().as_raw();
-            self.env_var("HOME").or_else(|| name_service::user(Key::Id(uid)).map(|u| u.home))
-        } else {
-            let planned = self.overlay.home_of(user).map(str::to_string);
-            planned.or_else(|| name_service::user(Key::Name(user)).map(|u| u.home))
-        };
-        match (home, tail) {
-            (Some(home), Some(tail)) => Path::new(&home).join(tail),
-            (Some(home), None) => PathBuf::from(home),
-            (None, _) => PathBuf::from(path),
-        }
+        let expanded = protocol::unstable::expand_home_with(path, |user| {
+            if user.is_empty() {
+                let uid = rustix::process::geteuid().as_raw();
+                self.env_var("HOME").or_else(|| name_service::user(Key::Id(uid)).map(|u| u.home))
+            } else {
+                let planned = self.overlay.home_of(user).map(str::to_string);
+                planned.or_else(|| name_service::user(Key::Name(user)).map(|u| u.home))
+            }
+        });
+        std::ffi::OsString::from_vec(protocol::byte_text::to_raw_bytes(&expanded)).into()
     }
 
     /// Runs the script with the content hash `blob`: writes it to a private directory, runs it with

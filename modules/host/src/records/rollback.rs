@@ -20,6 +20,7 @@ use crate::command::{io_error_message, quoted};
 use crate::records::ledger::removal_check::SAVED_EXTENSION;
 use crate::state_files::store;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
+use data_encoding::HEXLOWER;
 use protocol::change::Change;
 pub use protocol::messages::RollbackState;
 use protocol::messages::RollbackTimer;
@@ -52,8 +53,7 @@ const ROLLBACK_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the directory of the rollback timer `id`; `None` if there is no home directory.
 fn timer_directory(id: &str) -> Option<PathBuf> {
-    let name: String =
-        Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let name: String = HEXLOWER.encode(&Sha256::digest(id)[..8]);
     Some(store::state_file_path(TIMERS_DIRECTORY)?.join(name))
 }
 

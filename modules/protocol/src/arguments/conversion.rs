@@ -2,6 +2,7 @@
 
 use super::{ArgumentType, FromValue, path_expansion};
 use crate::byte_text;
+use crate::home::expand_home_with;
 use crate::name_service::{self, Key};
 use crate::value::{Map, Value};
 use std::ffi::OsString;
@@ -89,18 +90,13 @@ fn expand_path(
     variable: impl Fn(&str) -> Option<String>,
     home_of: impl Fn(&str) -> Option<String>,
 ) -> String {
-    let tilde_user =
-        text.strip_prefix('~').map(|rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
-    let home = tilde_user.and_then(|(user, rest)| {
-        Some((if user.is_empty() { variable("HOME") } else { home_of(user) }?, rest))
-    });
-    let text = match home {
-        Some((home, "")) if home == "/" => home,
-        Some((home, rest)) => format!("{}{rest}", home.trim_end_matches('/')),
-        None => text.to_string(),
-    };
+    let text =
+        expand_home_with(
+            text,
+            |user| if user.is_empty() { variable("HOME") } else { home_of(user) },
+        );
     let mut out = String::with_capacity(text.len());
-    let mut rest = text.as_str();
+    let mut rest = &*text;
     while let Some(at) = rest.find('$') {
         out.push_str(&rest[..at]);
         let after = &rest[at + 1..];

@@ -1,6 +1,7 @@
 //! The `filesize` module: creates or resizes a file, e.g. for swap or a file system image.
 
 use contract::{arguments, module};
+use formats::size::{SizeStyle, format_size};
 use host::files::{Content, DesiredPath, Entry, FileKind};
 use host::unstable::Creation;
 use host::{Command, Host};
@@ -125,8 +126,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("blocks", Value::from(size / block_size)),
         ("blocksize", Value::from(block_size)),
         ("bytes", Value::from(size)),
-        ("iec", Value::from(format_size(size, 1024, "iB"))),
-        ("si", Value::from(format_size(size, 1000, "B"))),
+        ("iec", Value::from(format_size(size, SizeStyle::Iec))),
+        ("si", Value::from(format_size(size, SizeStyle::Si))),
     ]);
     let difference = size as i64 - before as i64;
     let outcome = host.with_path_info(
@@ -228,23 +229,6 @@ fn parse_size(text: &str, block: u64) -> Result<u64, &'static str> {
     }
 }
 
-/// Formats a human-readable size, such as `1.5 GiB`. `base` is 1000 or 1024, and `suffix` follows
-/// the unit's letter.
-fn format_size(size: u64, base: u64, suffix: &str) -> String {
-    let (mut number, mut power) = (size as f64, 0);
-    while number >= base as f64 && power < 8 {
-        number /= base as f64;
-        power += 1;
-    }
-    let letters = if base == 1000 { " kMGTPEZY" } else { " KMGTPEZY" };
-    let unit =
-        if power == 0 { "B".to_string() } else { format!("{}{suffix}", &letters[power..=power]) };
-    match power {
-        0 => format!("{size} {unit}"),
-        _ => format!("{:?} {unit}", (number * 100.0).round() / 100.0),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -266,10 +250,6 @@ mod tests {
         ] {
             assert_eq!(parse_size(text, 4096), size, "{text}");
         }
-        assert_eq!(
-            (format_size(3 << 30, 1024, "iB"), format_size(1500, 1000, "B")),
-            ("3.0 GiB".into(), "1.5 kB".into())
-        );
         let blocks = |text: &str| {
             default_block_size(text, parse_size(text, DEFAULT_BLOCK_BYTES).unwrap_or_default())
         };

@@ -1,8 +1,8 @@
 //! A real Kubernetes control plane on loopback: etcd, the API server and the controllers that delete
 //! namespaces and volume claims. It has no nodes, so it runs no pods.
 
-use crate::links::hex;
 use crate::{Failure, conda};
+use data_encoding::HEXLOWER;
 use serde_json::json;
 use std::fs::File;
 use std::io::Read;
@@ -55,7 +55,7 @@ impl ControlPlane {
         let (etcd_port, api_port) = free_ports()?;
         let mut plane = ControlPlane {
             url: format!("https://127.0.0.1:{api_port}"),
-            token: hex(&random[..]),
+            token: HEXLOWER.encode(&random[..]),
             bin_dir,
             directory: tempfile::tempdir()?,
             processes: Vec::new(),

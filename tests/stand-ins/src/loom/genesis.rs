@@ -4,7 +4,7 @@
 use super::Error;
 use super::home::{CHAIN_GENESIS, CONTRACT_GENESIS, DATA, read, write};
 use super::key::address_of;
-use crate::links::hex;
+use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -66,7 +66,7 @@ fn parse(files: &Value) -> Result<Genesis, &'static str> {
         contract_validators: dpos
             .and_then(|dpos| dpos["init"]["validators"].as_array())
             .map_or(0, Vec::len),
-        digest: hex(&Sha256::digest(canonical(files))),
+        digest: HEXLOWER.encode(&Sha256::digest(canonical(files))),
     })
 }
 

@@ -1,7 +1,8 @@
 //! Ed25519 keys in Tendermint's format, and the IDs derived from them.
 
-use crate::links::{hex, random};
+use crate::links::random;
 use base64::{Engine, engine::general_purpose::STANDARD as BASE64};
+use data_encoding::HEXLOWER;
 use ed25519_dalek::{Signature, Signer, SigningKey, Verifier, VerifyingKey};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -13,7 +14,7 @@ pub(crate) struct Key(SigningKey);
 /// Returns a public key's ID as Tendermint computes it: the first 20 bytes of its SHA-256, in
 /// hexadecimal.
 fn id_of(public: &[u8; 32]) -> String {
-    hex(&Sha256::digest(public)[..20])
+    HEXLOWER.encode(&Sha256::digest(public)[..20])
 }
 
 /// Returns the validator address of a public key in base64, or `None` if it is not a key.

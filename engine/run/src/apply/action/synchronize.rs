@@ -13,6 +13,7 @@ use plan::event::Status;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
+use protocol::unstable::expand_home;
 use protocol::value::{Map, Value};
 use std::path::Path;
 use transport::{Become, ConnectionKind, remote_shell_command};
@@ -195,14 +196,9 @@ fn become_rsync_command(user: &Become) -> Option<String> {
 /// Makes a controller path absolute. As with `copy`, the `files` directories of the role and
 /// playbook are searched first, unless the path is a destination (`is_destination`).
 fn controller_path(scope: &HostScope, path: &str, is_destination: bool) -> String {
-    let home = path
-        .strip_prefix("~/")
-        .and_then(|rest| Some(Path::new(&std::env::var_os("HOME")?).join(rest)));
-    if let Some(home) = home {
-        return keep_trailing_slash(path, &home);
-    }
-    if Path::new(path).is_absolute() || path.contains("::") {
-        return path.to_string();
+    let expanded = expand_home(path);
+    if expanded.is_absolute() || path.contains("::") {
+        return expanded.display().to_string();
     }
     let directories = scope.search_path("files");
     let existing = directories

@@ -4,10 +4,10 @@
 //! <https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html>.
 
 use super::Client;
+use data_encoding::HEXLOWER;
 use host::clients::http::Request;
 use jiff::Timestamp;
 use ring::{digest, hmac};
-use std::fmt::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Returns the current Unix time.
@@ -15,16 +15,8 @@ pub(super) fn now() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        // Writing to a `String` cannot fail.
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
-}
-
 fn sha256(bytes: &[u8]) -> String {
-    hex(digest::digest(&digest::SHA256, bytes).as_ref())
+    HEXLOWER.encode(digest::digest(&digest::SHA256, bytes).as_ref())
 }
 
 /// Percent-encodes all but ASCII letters, digits and `-._~`.
@@ -101,7 +93,7 @@ pub(super) fn sign_request(
     let authorization = format!(
         "AWS4-HMAC-SHA256 Credential={}/{scope}, SignedHeaders={names}, Signature={}",
         client.credentials.access_key,
-        hex(&key)
+        HEXLOWER.encode(&key)
     );
     request.headers.push(("Authorization".into(), authorization));
     request

@@ -3,6 +3,7 @@
 use crate::docker::{json_at, json_to_value, to_string_map};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use data_encoding::HEXLOWER;
 use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::byte_text;
@@ -248,7 +249,7 @@ fn restore_old(
 
 /// Returns the SHA-224 of the content, in hex.
 fn digest(content: &[u8]) -> String {
-    Sha224::digest(content).iter().map(|b| format!("{b:02x}")).collect()
+    HEXLOWER.encode(&Sha224::digest(content))
 }
 
 /// Returns the bytes given by `data`, Base64-decoded if asked, or read from `data_src`; `None` if

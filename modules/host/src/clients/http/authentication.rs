@@ -1,6 +1,7 @@
 //! Responses to HTTP 401 challenges: Basic (RFC 7617) and Digest (RFC 7616) authentication.
 
 use base64::Engine;
+use data_encoding::HEXLOWER;
 use formats::digest;
 use std::io::Read;
 
@@ -109,7 +110,7 @@ fn nonce() -> String {
     let mut bytes = [0; 16];
     // Without randomness, the digest only loses its protection against chosen challenges.
     let _ = std::fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut bytes));
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&bytes)
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use crate::records::ledger::{Declaration, version1};
 use crate::state_files::journal_files::DONE_SUFFIX;
 pub use crate::state_files::journal_files::PendingJournalEntry;
 use crate::state_files::store;
+use data_encoding::HEXLOWER;
 pub use encryption::load_or_create_key;
 use entries::{FinishedStep, JournalEntry};
 pub use file::JournalledResult;
@@ -56,7 +57,7 @@ pub struct RunJournals {
 
 /// Returns the first 16 hex digits of the SHA-256 of `name`, for use in file names.
 fn short_hash(name: &str) -> String {
-    Sha256::digest(name).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&Sha256::digest(name)[..8])
 }
 
 /// Returns the ids of a project's interrupted runs on this host, from this user's journals and

@@ -1,10 +1,10 @@
 //! The replicated state, built entry by entry: the members, the retired IDs and the chain.
 
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha3::{Digest, Keccak256};
 use stand_ins::geth_key::Enode;
-use stand_ins::links::hex;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A change recorded in the Raft log.
@@ -54,7 +54,7 @@ pub(crate) struct ReplicatedState {
 
 /// Hashes a string and formats it as geth does. The stand-in hashes JSON, whereas geth hashes RLP.
 pub(crate) fn keccak(text: &str) -> String {
-    format!("0x{}", hex(&Keccak256::digest(text.as_bytes())))
+    format!("0x{}", HEXLOWER.encode(&Keccak256::digest(text.as_bytes())))
 }
 
 impl ReplicatedState {

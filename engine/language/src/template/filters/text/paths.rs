@@ -179,10 +179,7 @@ fn home_dir(user: &str) -> Option<String> {
 
 /// Expands a leading `~` or `~user` to the home directory.
 pub(crate) fn expand_user(path: &str) -> String {
-    let Some(rest) = path.strip_prefix('~') else { return path.to_owned() };
-    let (user, tail) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    home_dir(user)
-        .map_or_else(|| path.to_owned(), |home| format!("{}{tail}", home.trim_end_matches('/')))
+    protocol::unstable::expand_home_with(path, home_dir).into_owned()
 }
 
 fn expand_variables(text: &str) -> String {

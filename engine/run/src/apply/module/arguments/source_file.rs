@@ -6,6 +6,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned::PathLookup;
 use language::files::{file_read_error, planned};
 use language::template::Scope;
+use protocol::unstable::expand_home;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -17,10 +18,7 @@ pub(crate) fn find_source_file(
     subdirectory: &str,
     name: &str,
 ) -> Result<PathBuf> {
-    let home = name
-        .strip_prefix("~/")
-        .and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
-    let requested_path = home.unwrap_or_else(|| PathBuf::from(name));
+    let requested_path = expand_home(name);
     let directories = scope.search_path(subdirectory);
     let found = match planned::first_existing(
         directories.iter().map(|dir| dir.join(&requested_path)).chain([requested_path.clone()]),

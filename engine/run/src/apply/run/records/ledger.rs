@@ -3,6 +3,7 @@
 use crate::apply::run::options::ReviewedPlan;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Run, emit_warning};
+use data_encoding::HEXLOWER;
 use futures::future::BoxFuture;
 use host::ledger::Query;
 use indexmap::IndexSet;
@@ -77,11 +78,7 @@ impl RunStart {
 impl ReviewedPlan {
     /// Returns the ID under which hosts record this plan: a hex digest of its key.
     fn id(&self) -> String {
-        Sha256::digest(format!("plan {}", self.key))
-            .iter()
-            .take(16)
-            .map(|byte| format!("{byte:02x}"))
-            .collect()
+        HEXLOWER.encode(&Sha256::digest(format!("plan {}", self.key))[..16])
     }
 
     /// Returns the error for a plan that was already applied. Its kind is `Applied` if the plan
