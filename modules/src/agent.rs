@@ -11,9 +11,11 @@
 mod announcement;
 mod contents;
 mod core_modules;
+mod forwarder;
 mod handover;
 pub(crate) mod inject_drift;
 mod inspection;
+mod link;
 pub mod log;
 mod output;
 mod panics;
@@ -35,17 +37,18 @@ pub mod unstable {
 use crate::registry;
 use contents::{BundledContents, ChunkData, ContentFetcher, Delivery, MAX_BUFFERED_CHUNKS};
 use contract::module::Module;
+use forwarder::Forwarder;
 use handover::{Download, Handover, VerifiedFullAgent};
 use host::files::sync_directories;
 use host::packages::installed_files;
 use host::processes::background::Job;
-use host::processes::command::{ChildProcesses, systemd_scope};
+use host::processes::command::systemd_scope;
 use host::rollback;
 use host::state::{leftovers, pending_handlers, run_lock, store};
 use host::{BlobSource, Host};
+use link::Link;
 use output::MessageWriter;
 use protocol::messages::{LockResponse, RunIdentity};
-use protocol::outcome::Failure;
 use protocol::wire::{FromAgent, Hello, ToAgent};
 use runner::{RunnerState, process_messages};
 use std::fs::File;
@@ -54,7 +57,7 @@ use std::os::fd::AsFd;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
+use std::sync::mpsc::{Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
 use work::{RunRecords, failure_response, handle_request};
@@ -137,7 +140,7 @@ fn exit_code(result: io::Result<()>) -> ExitCode {
 }
 
 /// Serves one connection until the controller sends `Stop` or disconnects, then kills any running
-/// program. The controller may be `engine`, or a program that sends [`protocol::messages::ToAgent`].
+/// program, unless `engine` has asked for it to finish. The controller may be `engine`, or a program that sends [`protocol::messages::ToAgent`].
 ///
 /// # Errors
 /// The connection breaks, a message is malformed, or a module keeps running after its timeout.
@@ -192,7 +195,8 @@ fn serve_modules(
     }
     let (to_runner, jobs) = channel();
     let (to_blobs, chunks) = sync_channel(MAX_BUFFERED_CHUNKS);
-    let blobs = ContentFetcher::new(to_main.clone(), chunks);
+    let link = Link::new(to_blobs.clone(), to_main.clone());
+    let blobs = ContentFetcher::new(to_main.clone(), chunks, link.clone());
     let mut host = new_host(Box::new(blobs));
     let children = host.children();
     let user =
@@ -203,21 +207,25 @@ fn serve_modules(
         StartMode::Full(claim) | StartMode::Core(claim) => {
             (send_hello(&mut output, &user, claim)?, false)
         }
-        StartMode::AfterHandover(handover) => handover.restore(&mut host)?,
+        StartMode::AfterHandover(handover) => handover.restore(&mut host, &link)?,
     };
-    shutdown::spawn_signal_watcher(&children, &to_main);
+    shutdown::spawn_signal_watcher(&children, &link, &to_main);
     let (reader_events, reader_children, run_stopped) =
         (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_run_stopped)));
-    let reader_run_stopped = Arc::clone(&run_stopped);
+    let (reader_run_stopped, reader_link, runner_link) =
+        (Arc::clone(&run_stopped), link.clone(), link.clone());
     thread::spawn(move || {
         let result = route_messages(
             input,
             (&to_runner, &to_blobs, &reader_events),
             &mut download,
+            &reader_link,
             &reader_run_stopped,
         );
         if let Err(error) = result {
-            reader_children.shut_down();
+            if !reader_link.lose() {
+                reader_children.shut_down();
+            }
             // The main thread may already have returned for the same reason.
             let _ = reader_events.send(Event::ConnectionLost(error));
         }
@@ -227,12 +235,15 @@ fn serve_modules(
             (find_module, full_agent),
             host,
             (&user, runner_state),
-            &jobs,
-            &to_main,
+            (&jobs, &to_main),
+            &runner_link,
             &run_stopped,
         )
     });
-    let result = forward_events(&mut MessageWriter::new(output), &events, &children);
+    let mut forwarder =
+        Forwarder { events: &events, children: &children, link: &link, running: None };
+    let result = forwarder.forward_events(&mut MessageWriter::new(output));
+    forwarder.finish_request();
     if children.shut_down() {
         // Nothing forwards events any more, so a module that waits for one to be sent must fail.
         drop(events);
@@ -246,6 +257,7 @@ fn serve_modules(
     sync_directories();
     leftovers::remove_tracking_directory();
     run_lock::release();
+    link.wait_for_successor();
     result
 }
 
@@ -316,6 +328,8 @@ enum Event {
     HandOver(VerifiedFullAgent, Box<Handover>),
     /// All requests before `Stop` are done.
     Stopped,
+    /// The last request has finished after the connection was lost.
+    FinishedWithoutConnection,
     /// The connection was lost.
     ConnectionLost(io::Error),
 }
@@ -341,11 +355,12 @@ impl Event {
 type Senders<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Delivery>, &'a Sender<Event>);
 
 /// Reads messages from the controller and routes them to the runner or to the module that waits for
-/// content, until `Stop`. Fails when the connection ends.
+/// content, until `Stop`. Fails when the connection ends, or at `Abort`.
 fn route_messages(
     mut input: impl Read,
     (jobs, blobs, events): Senders<'_>,
     download: &mut Download,
+    link: &Arc<Link>,
     run_stopped: &AtomicBool,
 ) -> io::Result<()> {
     loop {
@@ -397,6 +412,14 @@ fn route_messages(
             ToAgent::Heartbeat => {
                 run_lock::record_heartbeat();
                 continue;
+            }
+            ToAgent::KeepResults { token, answered_below } => {
+                link.keep_results(token, answered_below);
+                continue;
+            }
+            ToAgent::Abort => {
+                link.close();
+                return Err(io::ErrorKind::UnexpectedEof.into());
             }
             last @ (ToAgent::Stop | ToAgent::Suspend { .. }) => {
                 let _ = jobs.send(last);
@@ -457,97 +480,6 @@ pub fn run_async_job(mut input: impl Read) -> io::Result<()> {
         thread::sleep(OVERRUN_GRACE);
     }
     job.finish(completion.response)
-}
-
-/// Writes the other threads' messages to the controller until the agent stops, loses the connection
-/// or hands over. Fails if a module panics or overruns its timeout by `OVERRUN_GRACE`.
-fn forward_events(
-    output: &mut MessageWriter<impl Write>,
-    events: &Receiver<Event>,
-    children: &ChildProcesses,
-) -> io::Result<()> {
-    let mut running: Option<RunningStep> = None;
-    loop {
-        let flush_in = output
-            .flush_deadline()
-            .map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        let time_until_overrun = || {
-            running.as_ref().and_then(|step| {
-                Some((step.timeout? + OVERRUN_GRACE).saturating_sub(step.started_at.elapsed()))
-            })
-        };
-        let event = match flush_in.or_else(time_until_overrun) {
-            Some(timeout) => events.recv_timeout(timeout),
-            None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
-        };
-        match event {
-            Ok(Event::Started(step)) => running = Some(step),
-            Ok(Event::Send(message)) => {
-                if matches!(*message, FromAgent::Done(_)) {
-                    running = None;
-                }
-                output.send(*message)?;
-            }
-            Ok(Event::SendBatched(response)) => {
-                running = None;
-                output.send_batched(*response)?;
-            }
-            Err(RecvTimeoutError::Timeout) if flush_in.is_some() => output.flush()?,
-            Ok(Event::SendAndWait(message, written)) => {
-                output.send(*message)?;
-                // If the module has ended, nothing is waiting any more.
-                let _ = written.send(());
-            }
-            Ok(Event::HandOver(successor, handover)) => {
-                output.flush()?;
-                return Err(successor.exec(&handover));
-            }
-            Ok(Event::Stopped) => return output.flush(),
-            Ok(Event::ConnectionLost(error)) => {
-                if !shutdown::was_signalled() {
-                    rollback::access::handle_lost_session();
-                }
-                return if error.kind() == io::ErrorKind::UnexpectedEof {
-                    Ok(())
-                } else {
-                    Err(error)
-                };
-            }
-            Ok(Event::Panicked(panic_message)) => {
-                shutdown::set_step_in_progress(false);
-                if let Some(RunningStep { id, module, .. }) = running {
-                    report_abort(output, id, panics::failure(&module, &panic_message))?;
-                }
-                return Err(io::Error::other(panic_message));
-            }
-            Err(RecvTimeoutError::Disconnected) => {
-                return Err(io::Error::other("the thread that runs modules ended"));
-            }
-            Err(RecvTimeoutError::Timeout) => {
-                children.shut_down();
-                if let Some(RunningStep { id, timeout: Some(limit), .. }) = running {
-                    let why = format!(
-                        "the module did not finish within its time limit of {} s",
-                        limit.as_secs()
-                    );
-                    report_abort(output, id, Failure::new(why))?;
-                }
-                return Err(io::Error::from(io::ErrorKind::TimedOut));
-            }
-        }
-    }
-}
-
-/// Notifies the controller that the agent is exiting (`Aborting`) and that the request `id` has
-/// failed. Used for a module that cannot be stopped otherwise.
-fn report_abort(
-    output: &mut MessageWriter<impl Write>,
-    id: u64,
-    failure: Failure,
-) -> io::Result<()> {
-    // Send this first, so that the controller sends no further requests to this agent.
-    output.send(FromAgent::Aborting)?;
-    output.send(FromAgent::Done(failure_response(id, failure, Vec::new()).into()))
 }
 
 /// Restricts the C library's name service to plain files and DNS, because a static executable

@@ -217,10 +217,13 @@ impl Lock {
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn write_with_python_packages(&self, path: &Path, wheels: &[Wheel]) -> Result<()> {
-        let mut text = format!("{HEADER}{}", serde_yaml::to_string(self).unwrap_or_default());
+        let not_yaml = |error: serde_yaml::Error| {
+            Diagnostic::input(format!("cannot write `{}`", path.display())).note(error.to_string())
+        };
+        let mut text = format!("{HEADER}{}", serde_yaml::to_string(self).map_err(not_yaml)?);
         if !wheels.is_empty() {
             let section = PythonSection { python: wheels.to_vec() };
-            text.push_str(&serde_yaml::to_string(&section).unwrap_or_default());
+            text.push_str(&serde_yaml::to_string(&section).map_err(not_yaml)?);
         }
         if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
             return Ok(());

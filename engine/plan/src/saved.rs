@@ -60,6 +60,7 @@ pub struct SavedPlan {
     /// The options that the plan was created with.
     pub command: PlanOptions,
     /// Every file that was read, with its SHA-256.
+    #[serde(with = "input_paths")]
     pub inputs: Inputs,
     /// The summary counts.
     pub totals: Totals,
@@ -71,6 +72,35 @@ pub struct SavedPlan {
     /// shows with the current state.
     #[serde(default, skip_serializing)]
     pub digest: Option<String>,
+}
+
+/// JSON has only Unicode keys, but a file's name may have any bytes.
+mod input_paths {
+    use language::files::inputs::Inputs;
+    use protocol::byte_text::{decode_lossless, to_raw_bytes};
+    use serde::{Deserialize, Deserializer, Serializer};
+    use std::collections::BTreeMap;
+    use std::ffi::OsString;
+    use std::os::unix::ffi::{OsStrExt, OsStringExt};
+
+    pub(super) fn serialize<S: Serializer>(
+        inputs: &Inputs,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        let entries = inputs.iter();
+        serializer.collect_map(
+            entries.map(|(path, digest)| (decode_lossless(path.as_os_str().as_bytes()), digest)),
+        )
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Inputs, D::Error> {
+        let entries = BTreeMap::<String, String>::deserialize(deserializer)?.into_iter();
+        Ok(entries
+            .map(|(path, digest)| (OsString::from_vec(to_raw_bytes(&path)).into(), digest))
+            .collect())
+    }
 }
 
 /// The on-disk form of a plan.
@@ -267,7 +297,8 @@ pub(crate) fn rest_digest(extras: &Extras, annotations: &Annotations) -> String 
     json_digest(&(extras, annotations))
 }
 
-/// Computes the SHA-256 of a value's JSON, in hex.
+/// Computes the SHA-256 of a value's JSON, in hex. It is empty for a value that has no JSON, which can be
+/// neither saved nor read.
 fn json_digest(value: &impl Serialize) -> String {
     let mut digest = std::io::BufWriter::new(Sha256::new());
     let written = serde_json::to_writer(&mut digest, value).is_ok();
@@ -368,17 +399,28 @@ impl SavedPlan {
         self.to_annotated_json(extras, &Annotations::default())
     }
 
-    /// Serialises the plan as the JSON of its file, with its digest, `extras` and `annotations`.
+    /// Serialises the plan as the JSON of its file, with its digest, `extras` and `annotations`. If a
+    /// path in its options is not Unicode, the result is an error message instead, which is not JSON.
     pub fn to_annotated_json(&self, extras: &Extras, annotations: &Annotations) -> String {
-        // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
-        // its mismatched digest.
+        self.try_to_json(extras, annotations).unwrap_or_else(|error| error.render(false))
+    }
+
+    /// Like `to_annotated_json`.
+    ///
+    /// # Errors
+    /// A path in the plan's options is not Unicode.
+    #[doc(hidden)]
+    pub fn try_to_json(&self, extras: &Extras, annotations: &Annotations) -> Result<String> {
+        // An edited plan keeps its mismatched digest.
         let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| {
             format!("{}{DIGEST_SEPARATOR}{}", json_digest(self), rest_digest(extras, annotations))
         });
         let text =
             serde_json::to_string_pretty(&PlanFile { saved: self, digest, extras, annotations })
-                .unwrap_or_default();
-        format!("{}\n", language::printable::escape_json(&text))
+                .map_err(|error| {
+                    Diagnostic::input("cannot write the plan as JSON").note(error.to_string())
+                })?;
+        Ok(format!("{}\n", language::printable::escape_json(&text)))
     }
 
     /// Returns true if these fields were edited after the plan was written.
@@ -392,7 +434,7 @@ impl SavedPlan {
     /// # Errors
     /// If the file cannot be written (kind `System`).
     pub fn write(&self, path: &Path) -> Result<()> {
-        write_private_file(path, &self.to_json())
+        self.write_with(path, &Extras::default())
     }
 
     /// Like `write`, but marks the plan as applied in full on all its hosts.
@@ -405,7 +447,7 @@ impl SavedPlan {
 
     /// Writes the plan as `write` does, together with `extras`.
     pub fn write_with(&self, path: &Path, extras: &Extras) -> Result<()> {
-        write_private_file(path, &self.to_json_with(extras))
+        self.write_annotated(path, extras, &Annotations::default())
     }
 
     /// Writes the plan as `write` does, together with `extras` and `annotations`.
@@ -415,7 +457,7 @@ impl SavedPlan {
         extras: &Extras,
         annotations: &Annotations,
     ) -> Result<()> {
-        write_private_file(path, &self.to_annotated_json(extras, annotations))
+        write_private_file(path, &self.try_to_json(extras, annotations)?)
     }
 
     /// Returns true if the plan file at `path` is marked as applied in full.
@@ -496,18 +538,7 @@ impl SavedPlan {
     /// Returns a message for each input file that has changed or become unreadable since the plan
     /// was saved.
     pub fn stale_inputs(&self) -> Vec<String> {
-        let mut messages = Vec::new();
-        for (path, digest) in &self.inputs {
-            let display_path = path.display();
-            match std::fs::read(path) {
-                Ok(bytes) if formats::digest::content_hash(&bytes) == *digest => {}
-                Ok(_) => {
-                    messages.push(format!("`{display_path}` has changed since the plan was saved"))
-                }
-                Err(e) => messages.push(format!("`{display_path}` cannot be read any more: {e}")),
-            }
-        }
-        messages
+        language::files::inputs::describe_changes(&self.inputs)
     }
 
     /// Returns a message for each input file in `current` that the saved plan did not read.

@@ -179,16 +179,18 @@ pub fn host_mismatch_reason(
 
 /// Returns true if a plan has found a host unreachable, failing, or with a service that is down.
 pub fn is_unhealthy(plan: &Plan, host: &str) -> bool {
-    let is_down = |change: &PlannedChange| {
-        let state = change.fields.iter().find(|field| field.name == "state");
-        matches!(
-            change.resource_kind(),
-            Kind::Unit | Kind::Service | Kind::Container | Kind::PodmanContainer
-        ) && state.and_then(|state| state.before.as_str()).is_some_and(|state| {
-            !matches!(state, "active" | "running" | "started" | UNKNOWN_PLACEHOLDER)
-        })
-    };
-    plan.host_results(host).any(|(_, row)| row.failed || row.changes.iter().any(is_down))
+    plan.host_results(host).any(|(_, row)| row.failed || row.changes.iter().any(is_service_down))
+}
+
+/// Returns true if a change starts from a service or container that is not running.
+pub fn is_service_down(change: &PlannedChange) -> bool {
+    let state = change.fields.iter().find(|field| field.name == "state");
+    matches!(
+        change.resource_kind(),
+        Kind::Unit | Kind::Service | Kind::Container | Kind::PodmanContainer
+    ) && state.and_then(|state| state.before.as_str()).is_some_and(|state| {
+        !matches!(state, "active" | "running" | "started" | UNKNOWN_PLACEHOLDER)
+    })
 }
 
 #[cfg(test)]

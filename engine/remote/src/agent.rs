@@ -2,6 +2,7 @@
 //! that the agent requests.
 
 pub(crate) mod approvals;
+pub(super) mod interruption;
 pub(super) mod later_packages;
 pub(super) mod output_receivers;
 pub(super) mod overlay_holders;
@@ -19,6 +20,7 @@ use super::startup::sealing;
 use approvals::Approvals;
 use futures::future::BoxFuture;
 use host::RollbackState;
+use interruption::{Interruption, Retry};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use later_packages::LaterPackages;
@@ -28,7 +30,9 @@ use protocol::ledger::{Ledger, Run};
 use protocol::messages::{
     self, AppliedPlanRecord, JournalStep, LockResponse, PendingHandler, RunIdentity,
 };
-use protocol::wire::{Completion, FromAgent, HandlerQuery, Hello, Notification, Request, ToAgent};
+use protocol::wire::{
+    Completion, FromAgent, HandlerQuery, Hello, Notification, OrphanedAgent, Request, ToAgent,
+};
 use reader::{Reader, exit_error};
 use std::collections::VecDeque;
 use std::sync::atomic::AtomicBool;
@@ -77,6 +81,8 @@ pub(crate) trait HostCallbacks: Send + Sync {
     fn prepare_change(&self) -> BoxFuture<'_, ()>;
     /// Describes the session that the agent would have if it started now.
     fn new_session(&self) -> BoxFuture<'_, Option<protocol::wire::Session>>;
+    /// Reconnects, and completes the requests that the agent has not answered.
+    fn recover(&self, interruption: Interruption);
 }
 
 /// A user on a host. Its state files outlive the agents that write them.
@@ -136,6 +142,8 @@ struct PendingRequest {
     partial_changes: Vec<Change>,
     /// The request's entry in `upcoming_contents`.
     content_hash: Option<String>,
+    /// Set if the request may be sent again after a lost connection.
+    retry: Option<Retry>,
 }
 
 /// The requests that are awaiting a response.
@@ -150,6 +158,8 @@ struct PendingRequests {
     upcoming_contents: UpcomingContents,
     /// Why no more responses will arrive.
     exit_error: Option<Box<Diagnostic>>,
+    /// The name under which the agent keeps its results, until the controller stops it.
+    results_token: Option<String>,
 }
 
 impl Agent {
@@ -280,9 +290,22 @@ impl Agent {
     /// Sends a request. The response arrives on the returned channel.
     pub(crate) async fn send_request(
         &self,
+        request: Box<Request>,
+    ) -> Result<oneshot::Receiver<Result<Completion>>> {
+        self.send_with_retries(request, 0).await
+    }
+
+    /// Like `send_request`. If the connection is lost, up to `retries` new ones complete the request.
+    pub(crate) async fn send_with_retries(
+        &self,
         mut request: Box<Request>,
+        retries: u32,
     ) -> Result<oneshot::Receiver<Result<Completion>>> {
         let (reply, receiver) = oneshot::channel();
+        let retry = (retries > 0).then(|| Retry { request: request.clone(), retries });
+        if retry.is_some() {
+            self.ask_to_keep_results().await?;
+        }
         {
             let mut pending = lock(&self.pending);
             if let Some(end) = &pending.exit_error {
@@ -299,6 +322,7 @@ impl Agent {
                     reply,
                     partial_changes: Vec::new(),
                     content_hash,
+                    retry,
                 },
             );
         }
@@ -464,9 +488,12 @@ impl Agent {
     }
 
     /// Locks the host against other runs.
-    pub(crate) async fn lock(&self, run_identity: RunIdentity) -> Result<LockResponse> {
+    pub(crate) async fn lock(
+        &self,
+        run_identity: RunIdentity,
+    ) -> Result<(LockResponse, Option<OrphanedAgent>)> {
         match self.query_agent(&ToAgent::Lock(run_identity)).await? {
-            FromAgent::Locked(lock_result) => Ok(lock_result),
+            FromAgent::Locked(lock_result, orphan) => Ok((lock_result, orphan)),
             _ => Err(agent_exited_error()),
         }
     }
@@ -563,7 +590,8 @@ impl Agent {
 
     /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to
     /// `timeout` for its exit.
-    async fn stop_with_timeout(&self, timeout: Duration) {
+    pub(crate) async fn stop_with_timeout(&self, timeout: Duration) {
+        lock(&self.pending).results_token = None;
         let is_idle = self.is_idle();
         let final_frame =
             if is_idle { ToAgent::Stop.to_frame().unwrap_or_default() } else { CLOSE };

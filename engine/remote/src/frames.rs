@@ -48,6 +48,11 @@ pub(super) async fn write_frames(
             break;
         }
     }
+    // Without this message, the agent would take the end of its input for a lost connection. If it
+    // cannot be sent, the connection is lost, or the agent has exited.
+    if let Ok(abort) = ToAgent::Abort.to_frame().and_then(|frame| seal(key.as_ref(), frame)) {
+        let _ = stdin.write_all(&abort).await;
+    }
     let _ = stdin.shutdown().await;
 }
 

@@ -2,6 +2,7 @@
 
 mod lifetime;
 mod planned_users;
+mod reconnection;
 mod sessions;
 mod shared_agent;
 
@@ -42,6 +43,7 @@ pub(crate) struct Host {
     /// True once a plan has found that this connection cannot log in until the plan is applied.
     login_needs_apply: AtomicBool,
     latest_session: Mutex<Option<sessions::LatestSession>>,
+    reconnections: reconnection::Reconnections,
 }
 
 impl Host {
@@ -66,6 +68,7 @@ impl Host {
             overlay_holders,
             login_needs_apply: AtomicBool::new(false),
             latest_session: Mutex::default(),
+            reconnections: reconnection::Reconnections::default(),
         }
     }
 
@@ -85,11 +88,14 @@ impl Host {
         // Retry the login only once the apply has begun, as it may have created the user. Repeated
         // failed logins would look like an attack.
         self.login_needs_apply.fetch_and(!request.is_live(), Ordering::Relaxed);
+        let retries = self.retries(shared);
         let agent = if self.login_needs_apply.load(Ordering::Relaxed) {
             Err(Box::new(Diagnostic::new(
                 Kind::Unreachable,
                 format!("{}{LOGIN_REFUSED_MESSAGE}", self.connection.host),
             )))
+        } else if retries > 0 {
+            Box::pin(self.reconnected_agent(shared, self.become_user(user), retries)).await
         } else {
             self.agent(shared, self.become_user(user)).await
         };
@@ -125,8 +131,9 @@ impl Host {
             shared.logins.record(&agent, &self.connection, user);
         }
         // A task that runs during a plan needs the overlay too, to tell whether its result is stale.
+        // Such a request is not retried, because the overlay is lost with the agent.
         let receiver = if request.mode == Mode::Apply {
-            agent.send_request(request).await?
+            agent.send_with_retries(request, retries).await?
         } else {
             self.send_plan_request(&agent, request).await?
         };
@@ -351,6 +358,7 @@ impl Host {
 
     /// Prevents all agents from starting requests that were pipelined ahead of their turn.
     pub(crate) async fn hold_pipelined_requests(&self) {
+        self.reconnections.holds_pipelined_requests.store(true, Ordering::Relaxed);
         let agents: Vec<Arc<Agent>> =
             self.agents().values().filter_map(|slot| slot.get()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.hold_pipelined_requests())).await;

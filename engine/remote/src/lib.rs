@@ -92,6 +92,8 @@ pub(crate) struct Shared {
     warning_listener: Mutex<Option<Listener>>,
     become_lookup: Mutex<Option<BecomeLookup>>,
     hosts: Mutex<Hosts>,
+    /// By host: how often to connect again after a connection has failed.
+    retries: Mutex<HashMap<String, u32>>,
     /// The message bus, if hosts are not reached directly.
     bus: OnceLock<Arc<Bus>>,
     packages: Arc<SharedArchives>,
@@ -177,6 +179,7 @@ impl Remotes {
                 warning_listener: Mutex::default(),
                 become_lookup: Mutex::default(),
                 hosts: Mutex::default(),
+                retries: Mutex::default(),
                 bus: OnceLock::new(),
                 packages: Arc::default(),
                 callbacks: Callbacks::default(),

@@ -3,6 +3,7 @@
 use super::agent::Agent;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::messages::{LockResponse, PendingHandler, RunIdentity};
+use protocol::wire::OrphanedAgent;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -82,15 +83,25 @@ impl LockingRun {
         let started_at = Instant::now();
         let (mut last_reported, mut initial_answer) = (None, agent.lock_result.clone());
         loop {
+            // The handshake does not describe an orphaned agent.
+            let (response, orphan) = match initial_answer.take().filter(|it| it.holder.is_none()) {
+                Some(initial_answer) => (initial_answer, None),
+                None => agent.lock(self.claim.clone()).await?,
+            };
             let LockResponse {
                 holder,
                 trouble: lock_error,
-                doing: running_program,
+                doing,
                 owed: pending_handlers,
                 notices,
-            } = match initial_answer.take() {
-                Some(initial_answer) => initial_answer,
-                None => agent.lock(self.claim.clone()).await?,
+            } = response;
+            let running_program = orphan.as_ref().map(|orphan| orphan.program.clone()).or(doing);
+            let with_kill_hint = |message: Diagnostic| match &orphan {
+                Some(OrphanedAgent { pid, .. }) => message.hint(format!(
+                    "to end it and leave its work incomplete, run `kill {pid}` as {} on {host}",
+                    agent.user
+                )),
+                None => message,
             };
             if let Some(why) = lock_error {
                 (self.tell)(Diagnostic::input(format!(
@@ -133,15 +144,15 @@ impl LockingRun {
                 let error = error.note(format!(
                     "by a run of the project {project}; this run changed nothing on the host"
                 ));
-                return Err(Box::new(error.hint(
+                return Err(Box::new(with_kill_hint(error).hint(
                     "`--lock-timeout SECONDS` waits longer; a killed run does not keep the lock",
                 )));
             }
             let status = Some((holder.clone(), leftover_note.clone()));
             if last_reported != status {
-                (self.tell)(Diagnostic::input(format!(
+                (self.tell)(with_kill_hint(Diagnostic::input(format!(
                     "waiting for {host}: {by} has been changing it since {since} (project {project}){leftover_note}"
-                )));
+                ))));
                 last_reported = status;
             }
             tokio::time::sleep(remaining.min(LOCK_POLL_INTERVAL)).await;

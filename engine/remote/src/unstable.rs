@@ -98,3 +98,21 @@ pub fn set_become_lookup(
 ) {
     *language::locks::lock(&remotes.shared.become_lookup) = Some(std::sync::Arc::new(lookup));
 }
+
+/// Sets how often to connect to a host again if its SSH connection fails.
+pub fn set_retries(remotes: &Remotes, host: &str, retries: u32) {
+    language::locks::lock(&remotes.shared.retries).insert(host.to_owned(), retries);
+}
+
+/// Makes all agents kill their programs and exit. Call it before an interrupted process exits, which the
+/// agents would take for a lost connection.
+pub async fn abort(remotes: &Remotes) {
+    // An uninterruptible program keeps its agent alive.
+    const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
+    let agents: Vec<_> = remotes.hosts().all().iter().flat_map(|host| host.live_agents()).collect();
+    let stops =
+        futures::future::join_all(agents.iter().map(|agent| agent.stop_with_timeout(TIMEOUT)));
+    if tokio::time::timeout(2 * TIMEOUT, stops).await.is_err() {
+        tracing::debug!("some agents may not have received the request to stop");
+    }
+}

@@ -19,8 +19,7 @@ use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, short_name,
 };
 use run::graph::check::{has_template, variable_syntax_error};
-use run::rules::PROTECT;
-use run::rules::unstable::unknown_kinds_in;
+use run::rules::unstable::variable_warnings;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -284,8 +283,8 @@ impl<'a> Checker<'a> {
         {
             self.read_variable_file(&file);
             let vars = self.loader.load_variables(&file);
-            for (_, node) in vars.iter().flatten().filter(|(name, _)| name == PROTECT) {
-                self.warn_once(unknown_kinds_in(&inventory::Var::Source(node.clone())));
+            for (name, node) in vars.iter().flatten() {
+                self.warn_once(variable_warnings(name, &inventory::Var::Source(node.clone())));
             }
         }
     }

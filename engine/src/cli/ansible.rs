@@ -12,6 +12,7 @@ pub(crate) mod plugin_guard;
 pub(crate) mod program_name;
 pub(crate) mod pull;
 pub(crate) mod settings;
+mod trailing_options;
 
 use super::setup::config::Config;
 use language::collections::installed::ansible_installation;

@@ -5,10 +5,9 @@ pub(super) mod attempts;
 pub(super) mod execution;
 mod prune_first;
 mod saved_plan;
-mod signals;
+pub(super) mod signals;
 mod summary;
 
-use super::confirm::confirm_plan;
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::plan::{run_exit_code, run_plan, without_repeated_failures};
@@ -52,11 +51,14 @@ Examples:
 /// Virtual machines that the inventory declares are created and started first. Replacing or removing
 /// one always needs confirmation or `--yes`.
 ///
-/// To apply what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of playbooks.
-/// If an input file has changed since the plan was saved, nothing is applied. A host that no longer
-/// matches the plan is left unchanged. If a command or package alters a resource, its task may
-/// restore the reviewed state; `--strict` refuses that. Any other change is refused before it is
-/// made.
+/// To apply a plan that was reviewed earlier, pass its file (`engine plan --out FILE`) instead of
+/// playbooks.
+///
+/// The apply of a saved or confirmed plan does only what was reviewed. If an input file has changed,
+/// nothing is applied. A host that somebody changes before its first task is left unchanged. If the
+/// apply's own commands or packages alter a resource, its task may restore the reviewed state and
+/// run its handlers; `--strict` refuses that. Any other change, such as a command that the plan does
+/// not list, is refused before it is made.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Apply {
@@ -210,6 +212,9 @@ impl Apply {
             if !self.check || !self.rules.is_empty() {
                 session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
+            if !self.check {
+                session.enable_rechecks();
+            }
             let ((plan, unreported, annotations), run) =
                 run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
                     let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
@@ -247,7 +252,7 @@ impl Apply {
                     return Ok(code);
                 }
             };
-            if should_confirm && !confirm_plan(question, &plan, &[])? {
+            if should_confirm && !saved::confirm_with_unchanged_inputs(question, &plan)? {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }

@@ -200,14 +200,17 @@ impl Diff {
                 eprint(&Diagnostic::input(warning.clone()).render_warning(Paint::stderr().colour));
             }
         }
-        self.show.print(&saved, &extras, &annotations, self.diff, || None);
+        self.show.print(&saved, &extras, &annotations, self.diff, || None)?;
         let mut style = Style::stdout(self.diff);
         style.paint.colour = false;
         for (format, path) in &self.report {
-            let text =
-                self.show
-                    .with_format(*format)
-                    .render(&saved, &extras, &annotations, style, || None);
+            let text = self.show.with_format(*format).render(
+                &saved,
+                &extras,
+                &annotations,
+                style,
+                || None,
+            )?;
             write_report(path, revisions.root(), &text).map_err(|error| {
                 let summary = format!("cannot write the report `{}`", path.display());
                 vec![Diagnostic::new(Kind::System, summary).note(error.to_string())]

@@ -123,8 +123,9 @@ impl OutputOptions {
         annotations: &Annotations,
         verbose: bool,
         graph: impl FnOnce() -> Option<String>,
-    ) {
-        print(&self.render(saved, extras, annotations, Style::stdout(verbose), graph));
+    ) -> Result<(), Vec<Diagnostic>> {
+        print(&self.render(saved, extras, annotations, Style::stdout(verbose), graph)?);
+        Ok(())
     }
 
     pub(super) fn with_format(&self, format: Format) -> OutputOptions {
@@ -139,9 +140,9 @@ impl OutputOptions {
         annotations: &Annotations,
         style: Style,
         graph: impl FnOnce() -> Option<String>,
-    ) -> String {
+    ) -> Result<String, Vec<Diagnostic>> {
         let overview = Overview::new(saved, extras, annotations);
-        match self.format {
+        Ok(match self.format {
             Format::Text => {
                 let undo = annotations.undo.as_ref();
                 undo.map(undo::format_heading).unwrap_or_default()
@@ -149,7 +150,7 @@ impl OutputOptions {
                     + &undo.map(undo::format_summary).unwrap_or_default()
                     + &text::render_verdicts(&annotations.verdicts, style.paint)
             }
-            Format::Json => saved.to_annotated_json(extras, annotations),
+            Format::Json => saved.try_to_json(extras, annotations)?,
             Format::Junit => junit::render_overview(&overview),
             Format::Markdown => markdown::render_overview(&overview, self.max_bytes),
             Format::Html => {
@@ -162,7 +163,7 @@ impl OutputOptions {
                 };
                 page.render_overview(&overview)
             }
-        }
+        })
     }
 }
 
@@ -265,7 +266,7 @@ impl Plan {
                 &annotations,
                 session.verbosity > 0 || self.diff,
                 || super::inspection::graph::svg_if_small(&session),
-            );
+            )?;
             if let Some(path) = &self.out {
                 if self.show.is_text() {
                     secrets.hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);

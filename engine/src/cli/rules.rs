@@ -93,7 +93,7 @@ impl RuleOptions {
             }
         }
         if !self.policy.is_empty() {
-            let json = saved.to_annotated_json(extras, annotations);
+            let json = saved.try_to_json(extras, annotations)?;
             annotations.verdicts.extend(self.policy.iter().map(|line| policy::run(line, &json)));
         }
         Ok(())

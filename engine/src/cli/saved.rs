@@ -61,7 +61,7 @@ impl Show {
             }
         }
         let PlanDocument { saved, extras, annotations } = &document;
-        self.show.print(saved, extras, annotations, self.verbose, || None);
+        self.show.print(saved, extras, annotations, self.verbose, || None)?;
         Ok(EXIT_DONE)
     }
 }
@@ -247,7 +247,9 @@ pub(super) fn validate(
         Diagnostic::new(Kind::Stale, format!("the plan `{}` {summary}", path.display()))
     };
     // Include the content in the key, so that an edited plan counts as a different plan.
-    let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
+    let content = serde_json::to_string(&saved.plan)
+        .map_err(|error| vec![stale_error("is damaged").note(error.to_string())])?;
+    let key = format!("{} {content}", saved.key);
     let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
     if let Some(applied_at) = saved.applied.as_ref().filter(|_| !resumes) {
         return Err(vec![reviewed.already_applied_error(
@@ -262,7 +264,7 @@ pub(super) fn validate(
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
         let all_are_missing =
-            saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count()
+            saved.inputs.keys().filter(|path| std::fs::File::open(path).is_err()).count()
                 == changed_inputs.len();
         let error = changed_inputs
             .into_iter()
@@ -297,6 +299,7 @@ pub(super) fn validate(
         session.discard_call_log();
     }
     session.set_observes(annotations.is_observed);
+    session.enable_rechecks();
     if resumes {
         session.enable_resume();
         session.set_saved_plan(reviewed.clone());
@@ -411,6 +414,29 @@ pub(super) fn validate(
         extras,
         undo,
     })
+}
+
+/// Asks whether to apply a plan.
+///
+/// # Errors
+/// An input has changed while the question was open. The apply would read it again.
+pub(super) fn confirm_with_unchanged_inputs(
+    question: &str,
+    plan: &plan::Plan,
+) -> Result<bool, Vec<Diagnostic>> {
+    let inputs = inputs::recorded_digests();
+    // Tasks with `check_mode: false` may have changed files that the plan had read.
+    let changed_by_plan = inputs::describe_changes(&inputs);
+    if !super::confirm::confirm_plan(question, plan, &[])? {
+        return Ok(false);
+    }
+    let mut changed = inputs::describe_changes(&inputs);
+    changed.retain(|change| !changed_by_plan.contains(change));
+    if changed.is_empty() {
+        return Ok(true);
+    }
+    let error = Diagnostic::new(Kind::Stale, "the plan is stale: its inputs have changed");
+    Err(vec![changed.into_iter().fold(error, Diagnostic::note).hint("plan again")])
 }
 
 /// Finds the values that a plan hides, and warns about those that have changed.

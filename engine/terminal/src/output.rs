@@ -37,9 +37,11 @@ pub fn print(text: &str) {
 
 /// Prints a result as JSON, using JSON escapes to keep it safe for terminals.
 pub fn print_json(value: &impl serde::Serialize) {
-    // Callers pass plain data with string keys, which always serialises.
-    let text = serde_json::to_string_pretty(value).unwrap_or_default();
-    print(&format!("{}\n", escape_json(&text)));
+    match serde_json::to_string_pretty(value) {
+        Ok(text) => print(&format!("{}\n", escape_json(&text))),
+        // A path may not be Unicode. The command then fails, as after a write error.
+        Err(error) => drop(STDOUT_ERROR.set(error.to_string())),
+    }
 }
 
 /// Prints a result as YAML. It is only escaped on a terminal, since plain YAML scalars have no

@@ -33,7 +33,7 @@ pub use shell_words::{quote, split_args};
 use ssh::ControlMaster;
 pub use ssh::connection_lost_error;
 pub use ssh::remote_shell_command;
-pub use ssh_errors::LOGIN_REFUSED_MESSAGE;
+pub use ssh_errors::{LOGIN_REFUSED_MESSAGE, is_permission_denied};
 pub use start_error::StartError;
 
 use language::diagnostic::{Diagnostic, Kind, Result};

@@ -320,6 +320,11 @@ fn is_encrypted(key: &str) -> bool {
         .map_or_else(|| key.contains("ENCRYPTED"), |line| !line.starts_with(unencrypted_prefix))
 }
 
+/// Returns true if ssh reported that the server denied the login.
+pub fn is_permission_denied(error: &Diagnostic) -> bool {
+    error.notes.iter().any(|line| line.contains("Permission denied"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

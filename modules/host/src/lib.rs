@@ -325,6 +325,18 @@ impl Host {
         std::mem::take(&mut self.overlay)
     }
 
+    /// Runs `work` on the host as it is, without what a plan has simulated or cached, and then restores
+    /// both.
+    #[doc(hidden)]
+    pub fn without_plan<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+        let (overlay, mut cache) = (std::mem::take(&mut self.overlay), ScopedMemory::default());
+        self.memory.swap_plan_state(&mut cache);
+        let result = work(self);
+        self.overlay = overlay;
+        self.memory.swap_plan_state(&mut cache);
+        result
+    }
+
     /// Restores the overlay that `suspend_plan` returned.
     pub fn restore_plan(&mut self, plan: Overlay) {
         self.overlay = plan;

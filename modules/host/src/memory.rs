@@ -24,6 +24,12 @@ impl ScopedMemory {
         self.query_outputs.clear();
         self.plan.clear();
     }
+
+    /// Exchanges everything that is valid only within a plan.
+    pub(crate) fn swap_plan_state(&mut self, other: &mut ScopedMemory) {
+        std::mem::swap(&mut self.query_outputs, &mut other.query_outputs);
+        std::mem::swap(&mut self.plan, &mut other.plan);
+    }
 }
 
 /// Stores at most one value of each type.

@@ -54,3 +54,21 @@ pub use crate::system::mount_options::warn_about_undeclared_restrictions;
 pub fn lend_run_lock(pid: u32) {
     crate::state_files::run_lock::lend_to(pid);
 }
+
+/// Keeps this user's run lock while this process finishes `program` without a controller.
+pub fn hold_run_lock_as_orphan(program: &str) {
+    crate::state_files::run_lock::hold_as_orphan(program);
+}
+
+/// Returns the agent that holds this user's run lock only to finish a program which may be terminated.
+pub fn orphaned_lock_holder() -> Option<protocol::wire::OrphanedAgent> {
+    crate::state_files::run_lock::orphaned_holder()
+}
+
+/// Returns the address of a socket that exists only while its process does.
+///
+/// # Errors
+/// The name is too long, or the system is not Linux.
+pub fn abstract_socket_address(name: String) -> std::io::Result<std::os::unix::net::SocketAddr> {
+    crate::calls::abstract_socket_address(name)
+}

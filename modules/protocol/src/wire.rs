@@ -179,6 +179,17 @@ pub enum ToAgent {
     HoldPipelinedRequests,
     /// A heartbeat from the run that has locked this host.
     Heartbeat,
+    /// The controller will reconnect if the connection is lost. Keep results for the next agent.
+    KeepResults {
+        /// A random name, under which the next agent finds this one.
+        token: String,
+        /// The requests with lower IDs have been answered.
+        answered_below: u64,
+    },
+    /// Take over from the agent that kept its results under this token, once its request has finished.
+    CollectResults(String),
+    /// Kill the running program and exit. After a mere disconnection, it may be allowed to finish.
+    Abort,
     /// Exit. No more messages follow.
     Stop,
 }
@@ -258,8 +269,11 @@ pub enum FromAgent {
     SshPortOpened(Option<String>),
     /// The response to `PredictLockout`: the firewall and the port that it would block.
     PredictedLockout(Option<String>),
-    /// The response to `Lock`.
-    Locked(LockResponse),
+    /// The response to `Lock`, and the agent that holds the lock only to finish its request.
+    Locked(LockResponse, Option<OrphanedAgent>),
+    /// The response to `CollectResults`. The requests without a result have not run. `None` if that
+    /// agent is gone, so that nobody can tell.
+    CollectedResults(Option<Vec<Completion>>),
     /// The response to `ReadLedger`.
     Ledger {
         /// The ledger of the agent's user, or its path and the error if it cannot be read.
@@ -288,6 +302,15 @@ pub enum FromAgent {
     Undeclared(UndeclaredResources),
     /// The response to `TakeOverlay`.
     Overlay(#[serde(with = "bytes")] Vec<u8>),
+}
+
+/// An agent that has lost its controller, and is still running a program.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OrphanedAgent {
+    /// Its process ID. SIGTERM ends the agent and the program.
+    pub pid: u32,
+    /// The program, without secrets.
+    pub program: String,
 }
 
 /// An agent's handshake. The agent sends it before it can know which messages the controller uses,
@@ -354,6 +377,9 @@ pub struct Completion {
     /// In a plan, the removals that the task declares, but whose targets are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub idle_removals: Vec<crate::change::Change>,
+    /// See [`Planning::reports_present_changes`]. `None` if the module fails on the host as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub present_changes: Option<Vec<Change>>,
 }
 
 impl From<Response> for Completion {

@@ -1,6 +1,7 @@
 //! File content for modules: requested by its digest, or bundled with an async job.
 
 use super::Event;
+use super::link::Link;
 use formats::digest::{self, ContentHasher};
 use host::BlobSource;
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
@@ -12,6 +13,7 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::wire::{Encoded, FromAgent};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
 
 /// The size of the content cache in bytes.
@@ -39,6 +41,8 @@ pub(super) enum Delivery {
     Approval(bool),
     /// The announced change may begin.
     Proceed,
+    /// No more responses follow.
+    ConnectionLost,
 }
 
 pub(super) enum ChunkData {
@@ -54,6 +58,7 @@ pub(super) enum ChunkData {
 pub(super) struct ContentFetcher {
     events: Sender<Event>,
     chunks: Receiver<Delivery>,
+    link: Arc<Link>,
     cache: ContentCache,
     /// The listing that the task is processing and the bytes left in it, used to prefetch the next
     /// files.
@@ -116,10 +121,15 @@ impl Prefetch {
 }
 
 impl ContentFetcher {
-    pub(super) fn new(events: Sender<Event>, chunks: Receiver<Delivery>) -> ContentFetcher {
+    pub(super) fn new(
+        events: Sender<Event>,
+        chunks: Receiver<Delivery>,
+        link: Arc<Link>,
+    ) -> ContentFetcher {
         ContentFetcher {
             events,
             chunks,
+            link,
             cache: ContentCache::default(),
             current_listing: None,
             prefetch: Prefetch::default(),
@@ -130,7 +140,17 @@ impl ContentFetcher {
     /// from an abandoned transfer. Returns `None` if the connection ends.
     fn ask<T>(&self, question: FromAgent, select: fn(Delivery) -> Option<T>) -> Option<T> {
         self.events.send(Event::send(question)).ok()?;
-        self.chunks.iter().find_map(select)
+        std::iter::from_fn(|| self.next_delivery()).find_map(select)
+    }
+
+    /// Waits for the next delivery. Returns `None` if the connection ends.
+    fn next_delivery(&self) -> Option<Delivery> {
+        let delivery = if self.link.is_lost() { None } else { self.chunks.recv().ok() };
+        let delivery = delivery.filter(|delivery| !matches!(delivery, Delivery::ConnectionLost));
+        if delivery.is_none() {
+            self.link.miss_answer();
+        }
+        delivery
     }
 
     /// Returns content from the cache, first fetching it in a batch if it is the next small file of
@@ -181,7 +201,7 @@ impl ContentFetcher {
             .map_err(|_| connection_lost())?;
         loop {
             // Anything else is left over from an abandoned transfer.
-            let Delivery::SmallBlobs(all) = self.chunks.recv().map_err(|_| connection_lost())?
+            let Delivery::SmallBlobs(all) = self.next_delivery().ok_or_else(connection_lost)?
             else {
                 continue;
             };
@@ -211,7 +231,7 @@ impl ContentFetcher {
             .map_err(|_| connection_lost())?;
         let (mut hasher, mut write_result) = (ContentHasher::default(), Ok(()));
         loop {
-            let data = match self.chunks.recv().map_err(|_| connection_lost())? {
+            let data = match self.next_delivery().ok_or_else(connection_lost)? {
                 Delivery::Chunk { hash: received, data } if received == hash => data,
                 // The controller adds the content of upcoming requests.
                 Delivery::SmallBlobs(blobs) => {
@@ -439,7 +459,8 @@ mod tests {
             }
             (several, single)
         });
-        let mut contents = ContentFetcher::new(events, chunks);
+        let link = Link::new(std::sync::mpsc::sync_channel(1).0, events.clone());
+        let mut contents = ContentFetcher::new(events, chunks, link);
         let mut entries = listing.entries();
         for (at, text) in texts.iter().enumerate() {
             let bytes_left = entries.bytes_left();

@@ -2,7 +2,7 @@
 //! slows down the first connection to every host.
 
 use contract::module::Module;
-use protocol::wire::{Operation, Request};
+use protocol::wire::{Inspection, Operation, Request};
 
 const CORE: &[Module] = &[
     system::accounts::authorized_key::MODULE,
@@ -45,7 +45,9 @@ pub(super) fn can_handle(request: &Request) -> bool {
         .filter_map(|value| value.reveal().as_str())
         .any(|text| text.contains("://"));
     match &request.operation {
-        Operation::RunModule => find(&request.module).is_some() && !has_url,
+        Operation::RunModule | Operation::Inspect(Inspection::PresentChanges) => {
+            find(&request.module).is_some() && !has_url
+        }
         Operation::QueryLedger(query) => !query.needs_full_agent,
         Operation::JournalOnly => true,
         Operation::InjectDrift(_) | Operation::Inspect(_) | Operation::PruneTask(_) => false,

@@ -6,6 +6,7 @@
 //! and the run lock. In-memory state is passed on as a [`Handover`]. The controller only sees the
 //! download request, and may keep sending requests throughout.
 
+use super::link::{KeptResults, Link};
 use super::runner::RunnerState;
 use super::{Event, log, streams};
 use formats::sealed_stream::StreamKey;
@@ -19,6 +20,7 @@ use protocol::wire::FromAgent;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::io;
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender};
 
 /// The state that the full agent needs to continue.
@@ -29,17 +31,24 @@ pub(super) struct Handover {
     /// True if requests that were sent ahead must not be started.
     is_run_stopped: bool,
     stream_key: Option<StreamKey>,
+    kept_results: Option<KeptResults>,
 }
 
 impl Handover {
     /// Consumes the host, which removes its temporary directories, and collects the state that the
     /// full agent needs.
-    pub(super) fn new(host: Host, runner_state: RunnerState, is_run_stopped: bool) -> Handover {
+    pub(super) fn new(
+        host: Host,
+        runner_state: RunnerState,
+        link: &Link,
+        is_run_stopped: bool,
+    ) -> Handover {
         Handover {
             host: host.into_handover(),
             runner_state,
             is_run_stopped,
             stream_key: streams::KEY.get().copied(),
+            kept_results: link.kept_results(),
         }
     }
 
@@ -50,13 +59,21 @@ impl Handover {
 
     /// Restores the core agent's state in a new host and in this process. Returns the runner's
     /// state, and whether the run was stopped.
-    pub(super) fn restore(self, host: &mut Host) -> io::Result<(RunnerState, bool)> {
+    pub(super) fn restore(
+        self,
+        host: &mut Host,
+        link: &Arc<Link>,
+    ) -> io::Result<(RunnerState, bool)> {
         let Handover {
             host: host_state,
             mut runner_state,
             is_run_stopped: was_run_stopped,
             stream_key,
+            kept_results,
         } = self;
+        if let Some(kept) = kept_results {
+            link.restore(kept);
+        }
         if let Some(key) = stream_key {
             streams::KEY.get_or_init(|| key);
         }

@@ -1,15 +1,41 @@
-//! Answers the questions that the controller asks before it runs the original of a built-in module.
+//! Answers the questions that change neither the host nor its plan.
 
 use super::ModuleLookup;
 use super::work::run_module;
 use host::Host;
 use host::overlay::creators::HostObject;
+use protocol::change::{Change, Field};
 use protocol::messages::{Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
+use protocol::value::Value;
 use protocol::wire::{Inspection, Mode, Request};
 use std::time::Duration;
 
 pub(super) fn answer(
+    find: ModuleLookup,
+    host: &mut Host,
+    request: &Request,
+    inspection: &Inspection,
+    timeout: Option<Duration>,
+) -> Response {
+    if matches!(inspection, Inspection::PresentChanges) {
+        return host.without_plan(|host| inspect(find, host, request, inspection, timeout));
+    }
+    inspect(find, host, request, inspection, timeout)
+}
+
+/// Returns the answer to [`Inspection::PresentChanges`] for a request that is being planned.
+pub(super) fn present_changes(
+    find: ModuleLookup,
+    host: &mut Host,
+    request: &Request,
+    timeout: Option<Duration>,
+) -> Option<Vec<Change>> {
+    let response = answer(find, host, request, &Inspection::PresentChanges, timeout);
+    matches!(response.status, Status::Done).then_some(response.changes)
+}
+
+fn inspect(
     find: ModuleLookup,
     host: &mut Host,
     request: &Request,
@@ -26,6 +52,12 @@ pub(super) fn answer(
         host.enter_check_mode();
     }
     let result = match inspection {
+        Inspection::PresentChanges => {
+            host.enter_check_mode();
+            // A running service keeps adding files to its directories.
+            host.summarise_trees();
+            run_module(find, host, &request.module, &request.args).map(|_| Outcome::new())
+        }
         Inspection::FindProgram(programs) => find_program(host, programs),
         Inspection::DryRun => {
             let plan = host.overlay().clone();
@@ -37,7 +69,10 @@ pub(super) fn answer(
             host.check_protection(&request.protection, changes).map(|()| Outcome::new())
         }
     };
-    let (changes, warnings) = (host.finish_module_run(), host.take_warnings());
+    let (mut changes, warnings) = (host.finish_module_run(), host.take_warnings());
+    if matches!(inspection, Inspection::PresentChanges) {
+        changes.iter_mut().flat_map(|change| &mut change.fields).for_each(keep_only_old_value);
+    }
     let response = Response { id: request.id, changes, warnings, ..Response::default() };
     match result {
         Ok(Outcome { returns, .. }) => Response { status: Status::Done, returns, ..response },
@@ -47,6 +82,16 @@ pub(super) fn answer(
         Err(ModuleError::Unknown(reason)) => {
             Response { status: Status::Unknown(reason), ..response }
         }
+    }
+}
+
+/// The controller keeps these fields for all tasks and hosts, so long values become digests.
+fn keep_only_old_value(field: &mut Field) {
+    const MAX_VALUE_BYTES: usize = 64;
+    field.after = Value::Null;
+    let old_value = field.before.reveal_deep().to_string();
+    if old_value.len() > MAX_VALUE_BYTES && field.before.first_unknown().is_none() {
+        field.before = formats::digest::content_hash(old_value.as_bytes()).into();
     }
 }
 

@@ -1,6 +1,7 @@
 //! The agent's runner thread, which processes requests one at a time.
 
 use super::handover::{FullAgentFetcher, Handover};
+use super::link::{self, Link};
 use super::session::RenewedSession;
 use super::work::{self, RunRecords, handle_request, plan_conditional_task};
 use super::{
@@ -12,7 +13,7 @@ use host::files::sync_directories;
 use host::ledger::ModuleRegistry;
 use host::rollback;
 use host::state::{applied_plans, journal, ledger_file, pending_handlers, run_lock, store};
-use host::unstable::handle_handler_query;
+use host::unstable::{handle_handler_query, orphaned_lock_holder};
 use protocol::messages::{QueuePosition, Response, Status};
 use protocol::wire::{FromAgent, Request, ToAgent};
 use serde::{Deserialize, Serialize};
@@ -63,8 +64,8 @@ pub(super) fn process_messages(
     (find, full_agent): (ModuleLookup, Option<FullAgentFetcher>),
     mut host: Host,
     (user, state): (&str, RunnerState),
-    jobs: &Receiver<ToAgent>,
-    events: &Sender<Event>,
+    (jobs, events): (&Receiver<ToAgent>, &Sender<Event>),
+    link: &Link,
     run_stopped: &AtomicBool,
 ) {
     let RunnerState { mut records, mut last_failed, mut waiting, mut renewed } = state;
@@ -90,7 +91,7 @@ pub(super) fn process_messages(
         let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
         let skips_wait = jobs_exempt_from_wait > 0;
         jobs_exempt_from_wait = jobs_exempt_from_wait.saturating_sub(1);
-        if children.is_shutting_down() {
+        if children.is_shutting_down() || link.is_lost() {
             return;
         }
         let needs_full = match &job {
@@ -113,6 +114,7 @@ pub(super) fn process_messages(
                 let handover = Handover::new(
                     host,
                     RunnerState { records, last_failed, waiting, renewed },
+                    link,
                     run_stopped.load(Ordering::Relaxed),
                 );
                 let _ = events.send(Event::HandOver(program, Box::new(handover)));
@@ -176,6 +178,9 @@ pub(super) fn process_messages(
                     jobs_exempt_from_wait = waiting.len();
                 }
                 host.packages_later = queued_packages(&request, &waiting);
+                if !link.begin_request(&request) {
+                    return;
+                }
                 shutdown::set_step_in_progress(true);
                 tracing::debug!(
                     request = request.id,
@@ -203,13 +208,20 @@ pub(super) fn process_messages(
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 shutdown::set_step_in_progress(false);
-                if matches!(response.status, Status::Failed(_) | Status::Refused) {
-                    // The task failed because the agent is exiting. The controller must see a lost
-                    // connection, not a task failure.
-                    if children.is_shutting_down() {
-                        return;
-                    }
+                let has_failed = matches!(response.status, Status::Failed(_) | Status::Refused);
+                if has_failed {
                     last_failed = queue_position.or(last_failed);
+                }
+                if !link.end_request(&completion, last_failed) {
+                    // The host's temporary directories must go before the process exits.
+                    drop(host);
+                    let _ = events.send(Event::FinishedWithoutConnection);
+                    return;
+                }
+                // The task failed because the agent is exiting. The controller must see a lost
+                // connection, not a task failure.
+                if has_failed && children.is_shutting_down() {
+                    return;
                 }
                 waiting.extend(jobs.try_iter());
                 match can_batch(response, live, waiting.front()) {
@@ -286,7 +298,15 @@ pub(super) fn process_messages(
                 let lock_answer = try_lock_host(&claim);
                 rollback::access::expect_heartbeats();
                 records.journal.claim = Some(claim);
-                Event::send(FromAgent::Locked(lock_answer))
+                let orphan = lock_answer.holder.as_ref().and_then(|_| orphaned_lock_holder());
+                Event::send(FromAgent::Locked(lock_answer, orphan))
+            }
+            ToAgent::CollectResults(token) => {
+                let kept = link::collect_results(&token)
+                    .inspect_err(|error| tracing::debug!(%error, "the previous agent is gone"))
+                    .ok();
+                last_failed = kept.as_ref().and_then(|kept| kept.last_failed);
+                Event::send(FromAgent::CollectedResults(kept.map(|kept| kept.completions)))
             }
             ToAgent::ReadLedger => Event::send(FromAgent::Ledger {
                 ledger: ledger_file::read(),
@@ -353,6 +373,8 @@ pub(super) fn process_messages(
             | ToAgent::FindPackageFiles(_)
             | ToAgent::RollBackAccess(_)
             | ToAgent::HoldPipelinedRequests
+            | ToAgent::KeepResults { .. }
+            | ToAgent::Abort
             | ToAgent::Heartbeat => continue,
         };
         if events.send(event).is_err() {

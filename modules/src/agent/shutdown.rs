@@ -2,6 +2,7 @@
 //! is ended.
 
 use super::Event;
+use super::link::Link;
 use host::processes::command::ChildProcesses;
 use std::io::{self, PipeReader, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The POSIX numbers of SIGHUP and SIGTERM.
-const SIGNALS: [i32; 2] = [1, 15];
+const SIGHUP: u8 = 1;
+const SIGTERM: u8 = 15;
 
 /// How long to wait for a step's result to be journalled.
 const JOURNAL_WAIT: Duration = Duration::from_secs(1);
@@ -19,41 +21,49 @@ static WAS_SIGNALLED: AtomicBool = AtomicBool::new(false);
 
 static SIGNAL_PIPE: Mutex<Option<PipeReader>> = Mutex::new(None);
 
-/// Installs handlers for SIGHUP and SIGTERM that write a byte to the pipe that
+/// Installs handlers for SIGHUP and SIGTERM that write their number to the pipe that
 /// `spawn_signal_watcher` reads.
 pub(super) fn install_signal_handlers() {
     let Ok((reader, writer)) = io::pipe() else { return };
     *SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner) = Some(reader);
     let writer = Arc::new(writer);
-    for signal in SIGNALS {
+    for signal in [SIGHUP, SIGTERM] {
         let writer = Arc::clone(&writer);
-        let notify = move || _ = (&*writer).write(&[0]);
+        let notify = move || _ = (&*writer).write(&[signal]);
         // SAFETY: a signal handler may only make async-signal-safe calls, and this one makes a
         // single plain system call. If it cannot be installed, the signal terminates the process,
         // as it does by default.
-        let _ = unsafe { signal_hook_registry::register(signal, notify) };
+        let _ = unsafe { signal_hook_registry::register(signal.into(), notify) };
     }
 }
 
-/// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program
-/// must not be interrupted, it reports a lost connection instead, so that it can finish.
-pub(super) fn spawn_signal_watcher(children: &Arc<ChildProcesses>, events: &Sender<Event>) {
+/// Starts a thread that, on SIGTERM, kills the running program and exits. If that program must not be
+/// interrupted, it reports a lost connection instead, so that it can finish. SIGHUP is how a terminal
+/// reports a lost connection.
+pub(super) fn spawn_signal_watcher(
+    children: &Arc<ChildProcesses>,
+    link: &Arc<Link>,
+    events: &Sender<Event>,
+) {
     let Some(mut signal_pipe) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take()
     else {
         return;
     };
-    let (children, events) = (Arc::clone(children), events.clone());
+    let (children, link, events) = (Arc::clone(children), Arc::clone(link), events.clone());
     std::thread::spawn(move || {
-        if signal_pipe.read_exact(&mut [0]).is_err() {
-            return;
+        let mut signal = [0];
+        while signal_pipe.read_exact(&mut signal).is_ok() {
+            WAS_SIGNALLED.store(true, Ordering::SeqCst);
+            if signal == [SIGTERM] {
+                link.close();
+            }
+            if !link.lose() && !children.shut_down() && link.kept_results().is_none() {
+                wait_for_step();
+                std::process::exit((128 + SIGTERM).into());
+            }
+            // If the connection was already lost, the receiver may be gone.
+            let _ = events.send(Event::ConnectionLost(io::ErrorKind::UnexpectedEof.into()));
         }
-        WAS_SIGNALLED.store(true, Ordering::SeqCst);
-        if !children.shut_down() {
-            wait_for_step();
-            std::process::exit(128 + SIGNALS[1]);
-        }
-        // If the connection was already lost, the receiver is gone.
-        let _ = events.send(Event::ConnectionLost(io::ErrorKind::UnexpectedEof.into()));
     });
 }
 

@@ -5,7 +5,7 @@ use contract::module::Effects;
 use host::Command;
 use host::files::{Content, DesiredPath, Entry};
 use protocol::messages::{QueuePosition, Response, Status};
-use protocol::outcome::{ModuleError, Outcome};
+use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use protocol::wire::ProcessSettings;
 use protocol::wire::{Completion, Mode, Permission, Request};
@@ -193,7 +193,10 @@ fn consecutive_responses_share_one_write() {
         to_main.send(event).expect("sent");
     }
     let mut writes = Writes(Vec::new());
-    forward_events(&mut MessageWriter::new(&mut writes), &events, &ChildProcesses::default())
+    let link = &link::Link::new(std::sync::mpsc::sync_channel(1).0, to_main);
+    let children = &host::processes::command::ChildProcesses::default();
+    forwarder::Forwarder { events: &events, children, link, running: None }
+        .forward_events(&mut MessageWriter::new(&mut writes))
         .expect("a clean end");
     let frames = |ids: &[u64]| {
         ids.iter().flat_map(|id| done(*id).to_frame().expect("a frame")).collect::<Vec<u8>>()

@@ -2,7 +2,7 @@
 //! interrupted run.
 
 use super::ModuleLookup;
-use crate::agent::{inject_drift, panics, removal_size};
+use crate::agent::{inject_drift, inspection, panics, removal_size};
 use crate::registry;
 use contract::module::{Foresight, Module};
 use host::Host;
@@ -146,6 +146,9 @@ pub(super) fn handle_request(
         let is_for_review = matches!(request.mode, Mode::Plan { .. });
         let lacks_step =
             request.is_live() && request.recording.task.is_some() && request.step.is_none();
+        let present_changes = (request.planning.reports_present_changes)
+            .then(|| inspection::present_changes(find, host, &request, timeout))
+            .flatten();
         host.overlay().take_has_been_read();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         let uses_planned_state = is_for_review && host.overlay().take_has_been_read();
@@ -164,6 +167,7 @@ pub(super) fn handle_request(
             uses_planned_state,
             has_observed_write: is_for_review && host.has_observed_write(),
             idle_removals,
+            present_changes,
             ..response.into()
         }
     };
@@ -394,6 +398,7 @@ fn execute_request(
                 conditional_task,
                 is_only_checked,
                 summarises_trees,
+                ..
             },
         lockout: LockoutProtection { access_backup_id, rollback_timer },
         is_result_unused,

@@ -1,4 +1,16 @@
 //! Decides whether an apply may make a change that its plan does not list.
+//!
+//! A plan cannot list what a command or a package does. If one overwrites a managed file, refusing to
+//! restore that file would leave the host half changed, in a state that nobody asked for. The reviewer
+//! has approved each task's end state, so a task whose call is unchanged may still reach it. That is the
+//! *allowance*. It has three limits:
+//!
+//! - It destroys nothing that the plan does not name, because a destruction cannot be repaired.
+//! - It runs no command, because a command has no end state. Its `creates` only marks that it has run,
+//!   often because it must not run twice. Handlers are the exception: a repair is not complete without
+//!   them.
+//! - It covers only what the apply itself has broken. This function cannot tell who changed a resource,
+//!   so the apply rechecks each host before its first change (`apply/run/recheck.rs` in `engine-run`).
 
 use super::CallStatus;
 use crate::calls::Grant;
@@ -8,8 +20,11 @@ use crate::calls::Grant;
 pub(super) enum Impact {
     /// They create or update resources, or destroy those that the plan names for that.
     Converges,
-    /// They run a command or an external module. Nobody can tell what that destroys.
+    /// They run a program on the way to a declared state, such as an external module. Nobody can tell
+    /// what that destroys.
     RunsProgram,
+    /// They run a command, a script or an HTTP request, which declares no state.
+    RunsCommand,
     /// They remove, replace or downgrade something in a way that the plan does not show.
     Destroys,
 }
@@ -45,12 +60,16 @@ pub(super) fn is_allowed(change: UnlistedChange) -> bool {
     match (impact, call, entry) {
         (Impact::Destroys, ..) => false,
         _ if is_strict => false,
-        (_, Granted(grant), _) if grant >= Grant::DeclaredState => true,
-        (_, _, Entry::Unlisted) => impact != Impact::RunsProgram,
+        // The plan shows these calls, although not as pending changes.
+        (_, Granted(grant), _) if grant >= Grant::Arguments => true,
+        (_, Granted(Grant::IfReached), Entry::SkippedProgram) => true,
+        (Impact::Converges | Impact::RunsProgram, Granted(Grant::DeclaredState), _) => true,
+        // Nobody has seen the arguments of such a task, so only the effects that can be checked pass.
+        (_, _, Entry::Unlisted) => impact == Impact::Converges,
         (_, Differs, _) => false,
-        (Impact::Converges, Granted(Grant::IfReached), _)
-        | (_, Granted(Grant::IfReached), Entry::SkippedProgram) => true,
-        (_, Granted(Grant::IfReached), _)
+        (Impact::Converges, Granted(Grant::IfReached), _) => true,
+        // Only a repair can have notified this handler, or changed the result in this condition.
+        (Impact::RunsProgram, Granted(Grant::IfReached), _)
         | (_, Granted(_), Entry::Handler { .. })
         | (_, NotRecorded, Entry::Handler { has_calls: false }) => follows_unlisted_change,
         _ => false,
@@ -62,7 +81,7 @@ mod tests {
     use super::CallStatus::{Differs, Granted, NotRecorded};
     use super::Entry::{Handler, SkippedProgram, Task, Unlisted};
     use super::Grant::{Arguments, DeclaredState, IfReached, ListedChanges};
-    use super::Impact::{Converges, Destroys, RunsProgram};
+    use super::Impact::{Converges, Destroys, RunsCommand, RunsProgram};
     use super::{UnlistedChange, is_allowed};
 
     #[test]
@@ -79,6 +98,14 @@ mod tests {
             (Task, Granted(DeclaredState), Converges, UNLESS_STRICT),
             (Task, Granted(DeclaredState), RunsProgram, UNLESS_STRICT),
             (Task, Granted(DeclaredState), Destroys, NEVER),
+            (Task, Granted(DeclaredState), RunsCommand, NEVER),
+            (Task, Granted(IfReached), RunsCommand, NEVER),
+            (Task, Granted(Arguments), RunsCommand, UNLESS_STRICT),
+            (SkippedProgram, Granted(IfReached), RunsCommand, UNLESS_STRICT),
+            (SkippedProgram, Granted(DeclaredState), RunsCommand, NEVER),
+            (Unlisted, NotRecorded, RunsCommand, NEVER),
+            (unreached, NotRecorded, RunsCommand, AS_A_CONSEQUENCE),
+            (reached, Granted(DeclaredState), RunsCommand, AS_A_CONSEQUENCE),
             (Task, Granted(Arguments), Destroys, NEVER),
             (Task, Granted(IfReached), Converges, UNLESS_STRICT),
             (Task, Granted(IfReached), RunsProgram, AS_A_CONSEQUENCE),

@@ -31,6 +31,15 @@ pub(super) fn unplanned_change(actual: &ResourceChange) -> Difference {
     (label(actual), "no change".into(), summary(actual))
 }
 
+/// Describes a resource that somebody else has changed.
+pub(super) fn foreign_change(resource: &ResourceChange) -> Difference {
+    (
+        label(resource),
+        "the state that was planned from".into(),
+        "a change from outside this apply".into(),
+    )
+}
+
 /// Describes a planned change that is no longer needed.
 pub(super) fn missing_change(planned: &ResourceChange) -> Difference {
     (label(planned), summary(planned), "no such change is needed".into())

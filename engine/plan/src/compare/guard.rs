@@ -57,6 +57,7 @@ pub struct Guard {
 #[derive(Default)]
 struct HostState {
     has_deviated: bool,
+    has_foreign_change: bool,
     /// True once a task has made a change that the plan only allows. It may notify handlers.
     has_used_allowance: bool,
     /// The running tasks, by step ID, that were allowed to make a change which the plan does not list.
@@ -319,6 +320,9 @@ impl Guard {
         if self.has_stopped(host) {
             return false;
         }
+        // The agent also asks about listed changes: if it got only an excerpt of them, or if the call's
+        // arguments differ. Listed changes of an unreviewed call are refused, because a change does not
+        // show all that matters, such as a command's directory or input.
         let mut unreviewed = found.clone();
         let mut differences = self.retain_unreviewed(task, host, &mut unreviewed);
         if !differences.is_empty() {
@@ -355,6 +359,20 @@ impl Guard {
         false
     }
 
+    /// Stops a host on which somebody else has changed these resources of a task.
+    #[doc(hidden)]
+    pub fn reject_foreign_changes(&self, task: &TaskInfo, host: &str, found: &PlannedResult) {
+        let changes = found.changes.iter().map(|change| Vintage::Current.load_change(change));
+        lock(&self.hosts).entry(host.to_owned()).or_default().has_foreign_change = true;
+        self.stop_host(task, host, changes.map(|it| difference::foreign_change(&it)).collect());
+    }
+
+    /// Returns true if the host was stopped by `reject_foreign_changes`.
+    #[doc(hidden)]
+    pub fn has_foreign_change(&self, host: &str) -> bool {
+        lock(&self.hosts).get(host).is_some_and(|state| state.has_foreign_change)
+    }
+
     /// Returns true, and records the changes, if the task may make them although they are not listed.
     fn use_allowance(
         &self,
@@ -367,11 +385,16 @@ impl Guard {
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
         let impact_of = |change: &PlannedChange| {
-            if change.action == Action::Run || is_external(task, &change.kind) {
-                review.impact_of(change).max(Impact::RunsProgram)
+            let least = if playbook::controller_actions::has_no_end_state(playbook::short_name(
+                &task.module,
+            )) {
+                Impact::RunsCommand
+            } else if change.action == Action::Run || is_external(task, &change.kind) {
+                Impact::RunsProgram
             } else {
-                review.impact_of(change)
-            }
+                Impact::Converges
+            };
+            review.impact_of(change).max(least)
         };
         // This stands for a dry run that failed. The real changes follow.
         let is_failed_dry_run = |change: &PlannedChange| {
@@ -527,6 +550,7 @@ impl Guard {
         if self.calls.is_some() && !rows.iter().any(|(_, row)| row.is_unknown()) {
             self.report_unannounced_changes(task, host, result);
         }
+        // A plan ends at a failure, so nobody has reviewed the tasks after it.
         let failed_in_plan = rows.iter().any(|(_, row)| row.failed && row.status == Status::Failed);
         if failed_in_plan && !result.is_failure() && self.confirm.is_none() {
             self.stop_host(
@@ -552,6 +576,7 @@ impl Guard {
         }) {
             state.unknown_includes.push(format!("{}[", task.path));
         }
+        // A `rescue` or a retry usually makes the changes that the failed task was meant to make.
         if result.status == Status::Failed && !result.is_failure() {
             let planned = rows
                 .iter()

@@ -85,6 +85,13 @@ pub fn has_trait(name: &str, wanted: Trait) -> bool {
     ACTIONS.iter().any(|action| action.name == name && action.traits.contains(&wanted))
 }
 
+/// Returns true if a module runs whatever the user wrote, and therefore has no end state: a command, a
+/// script or an HTTP request.
+pub fn has_no_end_state(name: &str) -> bool {
+    let traits = traits(name);
+    traits.takes_command_line || traits.sends_http_request
+}
+
 /// Returns the traits of the module or controller action with this short name.
 pub fn traits(name: &str) -> &'static ModuleTraits {
     let mut declared = find(name).into_iter().flat_map(|action| action.traits);

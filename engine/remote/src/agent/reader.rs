@@ -1,5 +1,6 @@
 //! Reads an agent's messages: routes responses to their callers and serves content requests.
 
+use super::interruption::Interruption;
 use super::{Callbacks, PendingRequest, PendingRequests, agent_exited_error, upcoming_contents};
 use crate::compression::{Compression, Link};
 use crate::contents::ContentStore;
@@ -52,6 +53,12 @@ impl Reader {
         let pending = &mut *lock(&self.pending);
         // If the agent announced its exit, it has not started any of these requests.
         let none_started = pending.exit_error.is_some();
+        // The host learns of this before anybody can see that the agent is dead, and start another.
+        if let Some(host) = self.callbacks.host.as_ref().filter(|_| !none_started)
+            && let Some(interruption) = Interruption::take_from(pending, &error)
+        {
+            host.recover(interruption);
+        }
         pending.exit_error = Some(error.clone());
         for (_, PendingRequest { id, reply, .. }) in pending.requests.drain() {
             let refused_response =
@@ -80,7 +87,10 @@ impl Reader {
                     "received a response"
                 );
                 let run = lock(&self.pending).requests.remove(&response.id);
-                if let Some(PendingRequest { id, reply, mut partial_changes, content_hash }) = run {
+                if let Some(PendingRequest {
+                    id, reply, mut partial_changes, content_hash, ..
+                }) = run
+                {
                     if let Some(hash) = content_hash
                         && !matches!(response.status, Status::Refused)
                     {
@@ -117,7 +127,8 @@ impl Reader {
             | FromAgent::RollbackTimerState(_)
             | FromAgent::SshPortOpened(_)
             | FromAgent::PredictedLockout(_)
-            | FromAgent::Locked(_)
+            | FromAgent::Locked(..)
+            | FromAgent::CollectedResults(_)
             | FromAgent::Undeclared(_)
             | FromAgent::TaskOwners { .. }
             | FromAgent::PlanUseRecorded(_)

@@ -6,6 +6,7 @@
 
 use super::Host;
 use crate::Shared;
+use crate::agent::interruption::Interruption;
 use crate::agent::{Agent, HostCallbacks};
 use futures::future::{BoxFuture, join_all};
 use language::diagnostic::{Kind, Result};
@@ -124,6 +125,13 @@ impl HostCallbacks for AgentOrigin {
                 host.suspend_transient_agents(&shared).await;
             }
         })
+    }
+
+    fn recover(&self, interruption: Interruption) {
+        match self.host.upgrade().zip(self.shared.upgrade()) {
+            Some((host, shared)) => host.start_recovery(shared, self.user.clone(), interruption),
+            None => interruption.fail(),
+        }
     }
 
     fn new_session(&self) -> BoxFuture<'_, Option<Session>> {

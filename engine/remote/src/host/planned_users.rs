@@ -49,6 +49,8 @@ impl Host {
             }
             Completion {
                 response: adjust_for_planned_user(user, response, is_home_known),
+                // Another user's view of the host cannot be compared with a later one.
+                present_changes: None,
                 ..completion
             }
         }))
@@ -61,9 +63,11 @@ impl Host {
         &self,
         shared: &Arc<Shared>,
         user: Option<&Become>,
-        request: Box<Request>,
+        mut request: Box<Request>,
         error: &Diagnostic,
     ) -> Option<Result<SentRequest>> {
+        // The apply could not repeat this question before it has created the login.
+        request.planning.reports_present_changes = false;
         let login = match &self.connection.kind {
             ConnectionKind::Bus(bus_host) => Some(bus_host.user.clone()),
             kind => kind.ssh()?.user.clone(),

@@ -264,10 +264,12 @@ async fn run_selected(
     let mut batches = batches.into_iter().enumerate();
     while let Some((number, batch_hosts)) = batches.next() {
         let size = batch_hosts.len();
+        if !run.is_stopped() {
+            Box::pin(run.recheck_batch(occurrence.number, &batch_hosts)).await;
+        }
         let (batch_hosts, failed_earlier): (Vec<String>, Vec<String>) =
             batch_hosts.into_iter().partition(is_active);
-        let is_unhealthy =
-            |host: &&String| batch_count > 1 && run.options.unhealthy_hosts.contains(*host);
+        let is_unhealthy = |host: &&String| batch_count > 1 && run.is_stale_and_unhealthy(host);
         let unhealthy_count = failed_earlier.iter().filter(is_unhealthy).count();
         let ends_update = |failed_count: usize| {
             let count = failed_count + unhealthy_count;
@@ -319,6 +321,7 @@ async fn run_selected(
         });
         let (failed_count, has_play_ended) = walk_batch(run, batch.clone(), steps.clone()).await;
         offline::end_batch(run, &batch, &steps).await;
+        run.finish_recheck_batch(&batch.instance.batch);
         if failed_count == size || ends_update(failed_count) || run.has_exceeded_max_failures() {
             // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop_after_failures();
@@ -504,6 +507,7 @@ fn compile(
             + run.records.started.elapsed().as_micros() as u64,
         is_throttled: AtomicBool::new(false),
         has_former_host: AtomicBool::new(false),
+        play_number: occurrence.number,
         failed_earlier,
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),

@@ -20,6 +20,7 @@ pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod pruning;
 pub(crate) mod python_libraries;
+pub(crate) mod recheck;
 pub(crate) mod records;
 pub(crate) mod redaction;
 pub(crate) mod replayed_checks;

@@ -1,21 +1,33 @@
-//! Finds entries of `engine_protect` whose kind no built-in module reports.
+//! Finds rules that have no effect: entries of `engine_protect` whose kind no built-in module reports, and
+//! misspelt variables.
 //!
 //! This module is not part of the released API.
 
-use super::{PROTECT, literal_value, located_at, parse_protect_patterns};
+use super::{PROTECT, REQUIRE_PLAN, literal_value, located_at, parse_protect_patterns};
 use inventory::{Inventory, PlaybookVars, Var};
 use language::diagnostic::Diagnostic;
-use protocol::arguments::closest_match;
+use protocol::arguments::{closest_match, is_single_typo};
 use protocol::model::kind::Kind;
 use protocol::model::resource::naming::TaskArguments;
 use protocol::value::Value;
 use protocol::wildcard::matches;
 
+/// The variables that `engine` itself reads.
+const VARIABLES: [&str; 7] = [
+    PROTECT,
+    REQUIRE_PLAN,
+    "engine_allow_lockout",
+    "engine_host_aliases",
+    "engine_inventory_aliases",
+    "engine_site",
+    playbook::OPTIONAL_PLAY_VARIABLE,
+];
+
 /// Kubernetes kinds that differ from a built-in kind only in their capital letter.
 const KUBERNETES_HOMONYMS: [&str; 2] = ["Service", "Certificate"];
 
-/// Returns a warning for each entry with an unknown kind, in an inventory and in the variable files
-/// next to a playbook.
+/// Returns a warning for each entry with an unknown kind and each misspelt variable, in an inventory and in
+/// the variable files next to a playbook.
 pub fn unknown_kind_warnings(
     inventory: &Inventory,
     playbook_vars: Option<&PlaybookVars>,
@@ -24,14 +36,48 @@ pub fn unknown_kind_warnings(
     let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
     let adjacent =
         playbook_vars.into_iter().flat_map(|vars| vars.groups.values().chain(vars.hosts.values()));
-    let variables = groups.chain(hosts).chain(adjacent).filter_map(|vars| vars.get(PROTECT));
+    let variables = groups.chain(hosts).chain(adjacent).flat_map(|vars| vars.iter());
     let mut warnings: Vec<Diagnostic> = Vec::new();
-    for warning in variables.flat_map(unknown_kinds_in) {
+    for warning in variables.flat_map(|(name, var)| variable_warnings(name, var)) {
         if warnings.iter().all(|earlier| earlier.summary != warning.summary) {
             warnings.push(warning);
         }
     }
     warnings
+}
+
+/// Returns the warnings about one variable of an inventory.
+pub fn variable_warnings(name: &str, var: &Var) -> Vec<Diagnostic> {
+    if name == PROTECT {
+        return unknown_kinds_in(var);
+    }
+    let warning = |known| {
+        let warning = Diagnostic::input(format!("`{name}` has no meaning to `engine`"));
+        located_at(warning.hint(format!("did you mean `{known}`?")), var)
+    };
+    intended_variable(name).map(warning).into_iter().collect()
+}
+
+/// Returns the variable of ours that a name is nearly. Projects have their own, such as `engine_size` and
+/// `engine_protocol`, so a short name must be closer than a long one.
+fn intended_variable(name: &str) -> Option<&'static str> {
+    const PREFIX: &str = "engine_";
+    if !name.get(..2)?.eq_ignore_ascii_case(&PREFIX[..2]) || VARIABLES.contains(&name) {
+        return None;
+    }
+    let name = name.to_lowercase().replace('-', "_");
+    VARIABLES.into_iter().find(|known| {
+        let has_ending = || name.strip_prefix(known).is_some_and(|ending| ending.len() <= 3);
+        let is_close = || {
+            let rest = name.strip_prefix(PREFIX);
+            rest.and_then(|rest| closest_match(rest, [&known[PREFIX.len()..]])).is_some()
+        };
+        match known.len() - PREFIX.len() {
+            0..=4 => name == *known,
+            5..=10 => has_ending() || is_single_typo(&name, known),
+            _ => is_close() || is_single_typo(&name, known),
+        }
+    })
 }
 
 /// Returns a warning for each entry with an unknown kind in one value of `engine_protect`. An
@@ -101,6 +147,26 @@ fn kind_of_module(name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_near_misses_of_our_variables_are_reported() {
+        for (name, expected) in [
+            ("engine_protected", Some(PROTECT)),
+            ("engine_protection", Some(PROTECT)),
+            ("Engine_Protect", Some(PROTECT)),
+            ("engin_protect", Some(PROTECT)),
+            ("engine_requires_plan", Some(REQUIRE_PLAN)),
+            ("engine-require-plan", Some(REQUIRE_PLAN)),
+            ("engine_protect", None),
+            ("engine_protocol", None),
+            ("engine_size", None),
+            ("engine_options", None),
+            ("engine_version", None),
+            ("é", None),
+        ] {
+            assert_eq!(intended_variable(name), expected, "{name}");
+        }
+    }
 
     #[test]
     fn unknown_kinds_get_a_correction() {

@@ -4,6 +4,8 @@ use super::EXIT_OPTIONS_ERROR;
 use super::callbacks::{RunInfo, host_patterns, start_callbacks};
 use super::playbook::colour_mode;
 use super::plugin_guard::CallbackGuard;
+use super::trailing_options::Words;
+use crate::cli::apply::signals::run_until_signal;
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -63,6 +65,8 @@ pub(super) struct AdHocOptions {
 ///
 /// With `--module`, the arguments are passed to the module:
 /// `engine run web -b -m apt name=nginx state=present`
+///
+/// Options must precede the command, because everything after its first word belongs to it.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunTask {
     #[command(flatten)]
@@ -186,7 +190,7 @@ impl AdHocOptions {
             output.set_host_patterns(|| host_patterns(&run, &session.playbooks));
         }
         let outcome = runtime()?.block_on(async {
-            let outcome = run.run_playbooks(&session.playbooks).await;
+            let outcome = run_until_signal(&run, &session.playbooks).await;
             run.remotes.close().await;
             outcome
         });
@@ -220,6 +224,12 @@ impl RunTask {
             (None, words) => json!({ "command": { "argv": words, "expand_argument_vars": false } }),
         };
         let mut session = self.options.open_session("engine run", None, task, false)?;
+        let are_pairs = self.module.as_deref().is_some_and(|module| !accepts_free_form(module));
+        let command = <RunTask as clap::Args>::augment_args(clap::Command::new("run"));
+        let (inventory, _) = session.inventory_and_limit();
+        let selects_host =
+            |pattern: &str| inventory.select(pattern).is_ok_and(|hosts| !hosts.is_empty());
+        Words { words: &self.words, are_pairs }.check(&command, selects_host)?;
         session.disable_ledger();
         let AdHocOptions { one_line, diff, .. } = self.options;
         let output = MinimalOutput::new(one_line, diff);

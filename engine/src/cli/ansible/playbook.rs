@@ -2,6 +2,7 @@
 
 use super::EXIT_USAGE;
 use super::callbacks::{self, RunInfo};
+use crate::cli::apply::signals::run_until_signal;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 use crate::cli::setup::runtime::runtime;
@@ -160,7 +161,7 @@ impl Options {
         ansible_output.set_host_patterns(|| callbacks::host_patterns(&run, &session.playbooks));
         run.enable_host_locking();
         let outcome = runtime()?.block_on(async {
-            let outcome = run.run_playbooks(&session.playbooks).await;
+            let outcome = run_until_signal(&run, &session.playbooks).await;
             if keeps_ledger {
                 run.reconcile_ledgers().await;
                 run.record_run_end(outcome.is_ok() && run.completed_all_work()).await;

@@ -64,7 +64,7 @@ pub(crate) fn main() -> Option<ExitCode> {
     // The version depends on the configuration, which is otherwise read after the options.
     if name.starts_with("ansible")
         && super::is_version_requested()
-        && let Err(error) = Config::read().core_version()
+        && let Err(error) = Config::read().check_engine_section()
     {
         eprint(&format!("[ERROR]: {}\n", format_error(&error)));
         return Some(ExitCode::from(EXIT_INPUT));

@@ -71,6 +71,7 @@ impl Apply {
             progress.list_changes();
         }
         if let Some((guard, (approval, fail_on))) = guard.as_ref().zip(approval_and_fail_on) {
+            language::files::inputs::pin();
             guard.attach_to(&run);
             run.forbid_change_classes(&fail_on);
             if approval == Approval::Unconfirmed {

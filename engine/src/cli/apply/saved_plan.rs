@@ -1,7 +1,7 @@
 //! Applies exactly what a saved plan contains.
 
 use super::{Apply, Approval, ApprovedPlan};
-use crate::cli::confirm::{ask_confirmation, confirm_plan};
+use crate::cli::confirm::ask_confirmation;
 use crate::cli::exit::CommandResult;
 use crate::cli::saved::{self, ValidatedPlan};
 use crate::cli::setup::options::PruneOptions;
@@ -131,7 +131,7 @@ impl Apply {
             let overview = Overview::before_apply(&plan, &extras, &annotations);
             print(&text::render_unfolded(&overview, session.verbosity > 0));
             print(&summary.map(undo::format_summary).unwrap_or_default());
-            if !confirm_plan("Apply these changes?", &plan, &[])? {
+            if !saved::confirm_with_unchanged_inputs("Apply these changes?", &plan)? {
                 eprint("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }

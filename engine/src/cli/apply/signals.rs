@@ -1,9 +1,10 @@
-//! Handles Ctrl-C and SIGTERM during an apply.
+//! Handles Ctrl-C and SIGTERM while hosts run tasks.
 
 use super::summary::final_summary;
-use language::diagnostic::EXIT_INTERRUPTED;
+use language::diagnostic::{Diagnostic, EXIT_INTERRUPTED};
 use report::live::ProgressDisplay;
 use run::apply::Run;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use terminal::output::eprint;
@@ -41,10 +42,40 @@ pub(super) async fn handle_signals(
     }
     // The terminal may already be closed.
     eprint(&format!("{signal_message}{}", final_summary(&run, &progress)));
-    // Agents exit when their connections close and terminate their child processes, except for
-    // package managers and similar programs.
+    // Package managers and similar programs still finish.
+    remote::unstable::abort(&run.remotes).await;
     std::process::exit(EXIT_INTERRUPTED.into());
 }
+
+/// Runs playbooks for a command that ends at the first Ctrl-C or SIGTERM. Its running tasks end with it.
+pub(in crate::cli) async fn run_until_signal(
+    run: &Arc<Run>,
+    playbooks: &[PathBuf],
+) -> Result<(), Vec<Diagnostic>> {
+    // The caller's thread may be blocked in a prompt.
+    let stopped_run = run.clone();
+    tokio::spawn(async move {
+        let signal = tokio::select! {
+            () = wait_for_sigterm() => libc::SIGTERM,
+            Ok(()) = tokio::signal::ctrl_c() => libc::SIGINT,
+        };
+        stopped_run.stop();
+        let _exiting = EXITING.lock().await;
+        remote::unstable::abort(&stopped_run.remotes).await;
+        // SAFETY: both calls take plain numbers. A shell stops its script only if the signal itself has
+        // ended the program.
+        unsafe {
+            libc::signal(signal, libc::SIG_DFL);
+            libc::raise(signal);
+        }
+    });
+    let outcome = run.run_playbooks(playbooks).await;
+    // Otherwise the aborted tasks would end the command first, as unreachable hosts.
+    drop(EXITING.lock().await);
+    outcome
+}
+
+static EXITING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// Returns on the second Ctrl-C. The first sets `interrupted` and stops the run from starting new
 /// tasks.

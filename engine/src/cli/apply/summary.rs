@@ -39,11 +39,12 @@ pub(super) fn report_deviations(guard: &Guard) {
         .into_iter()
         .for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
     for (host, deviations) in by_host {
-        saved::print_deviations(
-            &host,
-            &deviations,
-            "was stopped before a change that is not in the plan",
-        );
+        let summary = if guard.has_foreign_change(&host) {
+            "no longer matches the plan; nothing more is changed there"
+        } else {
+            "was stopped before a change that is not in the plan"
+        };
+        saved::print_deviations(&host, &deviations, summary);
     }
 }
 

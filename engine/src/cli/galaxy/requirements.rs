@@ -178,7 +178,7 @@ impl InstallerOptions {
         action: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>,
     ) -> Result<T, Vec<Diagnostic>> {
         let config = Config::read();
-        config.core_version()?;
+        config.check_engine_section()?;
         let places = install_directories(&config, self.roles_path, self.collections_path);
         let progress = Progress::new();
         let on_download = |name: &str| progress.report_download(name);

@@ -72,7 +72,7 @@ impl Check {
         language::unstable::offline::enable();
         require_named_sources(&self.hosts)?;
         let config = Config::read();
-        config.core_version()?;
+        config.check_engine_section()?;
         let mut sources = inventory_sources(&self.hosts, &config);
         // A missing inventory is only a warning if it comes from the configuration, because a check
         // does not need one.

@@ -2,7 +2,7 @@
 
 use super::config_file;
 use inventory::{GroupNames, ReadOptions, Unmatched};
-use language::diagnostic::Result;
+use language::diagnostic::{Diagnostic, Result};
 use language::unstable::core_version::{self, CoreVersion};
 use language::vault::Vault;
 use protocol::unstable::expand_home;
@@ -81,11 +81,50 @@ impl Config {
             .or_else(|| self.values.get(&(section.to_string(), key.to_string())).cloned())
     }
 
-    /// Returns a boolean setting.
+    /// Returns a boolean setting. As in Ansible, an invalid value is no error, but it gets a warning.
+    /// `check_engine_section` reports those of our own settings.
     pub(crate) fn flag(&self, variable: &str, section: &str, key: &str) -> Option<bool> {
+        self.boolean(variable, section, key).unwrap_or_else(|error| {
+            if section != "engine" {
+                config_file::warn_once(error.note("the setting is ignored"));
+            }
+            None
+        })
+    }
+
+    /// Returns a setting that is a whole number.
+    pub(crate) fn number(&self, variable: &str, section: &str, key: &str) -> Result<Option<u32>> {
+        self.parse_with(variable, section, key, "a whole number", |text| text.trim().parse().ok())
+    }
+
+    pub(super) fn boolean(&self, variable: &str, section: &str, key: &str) -> Result<Option<bool>> {
         use protocol::arguments::FromValue;
-        self.text(variable, section, key)
-            .and_then(|t| bool::from_value(&protocol::value::Value::str(t)).ok())
+        let parse = |text: &str| bool::from_value(&protocol::value::Value::str(text)).ok();
+        self.parse_with(variable, section, key, "true or false", parse)
+    }
+
+    fn parse_with<T>(
+        &self,
+        variable: &str,
+        section: &str,
+        key: &str,
+        expected: &str,
+        parse: fn(&str) -> Option<T>,
+    ) -> Result<Option<T>> {
+        let Some(text) = self.text(variable, section, key) else { return Ok(None) };
+        parse(&text).map(Some).ok_or_else(|| {
+            let name = if variable.is_empty() {
+                format!("`{key}`")
+            } else {
+                format!("`{key}` (`{variable}`)")
+            };
+            let error = Diagnostic::input(format!("{name} must be {expected}, not `{text}`"));
+            Box::new(if text.contains('#') {
+                error.hint("a comment after a value starts with `;`")
+            } else {
+                error
+            })
+        })
     }
 
     /// Returns a comma-separated setting as a list.
@@ -98,8 +137,7 @@ impl Config {
             .collect()
     }
 
-    /// Returns the ansible-core version that the project expects, if it has set one. Commands that
-    /// depend on the version must call this, so that an invalid value is an error.
+    /// Returns the ansible-core version that the project expects, if it has set one.
     pub(crate) fn core_version(&self) -> Result<Option<CoreVersion>> {
         let text = self.text("ENGINE_ANSIBLE_CORE_VERSION", "engine", "ansible_core_version");
         text.filter(|text| !text.is_empty()).map(|text| CoreVersion::parse(&text)).transpose()

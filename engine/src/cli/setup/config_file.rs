@@ -92,7 +92,7 @@ pub(super) fn read(path: &Path) -> HashMap<(String, String), String> {
 }
 
 /// Prints a warning only once, although the configuration is read several times per command.
-fn warn_once(warning: Diagnostic) {
+pub(super) fn warn_once(warning: Diagnostic) {
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if lock(&PRINTED).insert(warning.summary.clone()) {
         eprint(&warning.render_warning(Paint::stderr().colour));

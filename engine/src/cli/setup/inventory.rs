@@ -65,7 +65,7 @@ pub(super) fn read_options(
     vault: &Arc<Vault>,
 ) -> Result<ReadOptions, Vec<Diagnostic>> {
     // Inventories already contain templates.
-    config.core_version()?;
+    config.check_engine_section()?;
     let mut extra_values = protocol::value::Map::default();
     for option in extra {
         for (name, binding) in parse_extra_vars(option, vault)? {

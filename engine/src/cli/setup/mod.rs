@@ -2,6 +2,7 @@
 
 pub(crate) mod config;
 mod config_file;
+mod engine_section;
 pub(crate) mod inventory;
 pub(crate) mod options;
 pub(crate) mod passwords;

@@ -134,6 +134,11 @@ impl Session {
         self.run_options.fingerprinter = Some(fingerprinter);
     }
 
+    /// Makes the apply recheck each host against the next plan, just before it changes that host.
+    pub(crate) fn enable_rechecks(&mut self) {
+        self.run_options.baselines = Some(Arc::default());
+    }
+
     /// Makes a plan that is only displayed find out what its apply would be allowed.
     pub(crate) fn log_grants(&mut self) -> Arc<CallLog> {
         let call_log = Arc::new(CallLog::new(None, self.is_strict()));
@@ -237,6 +242,7 @@ impl Session {
         self.run_options.is_whole_project = false;
         (self.run_options.prune, self.run_options.start_at) = (None, None);
         (self.run_options.saved_plan, self.run_options.playbook) = (None, None);
+        self.run_options.baselines = None;
         self.run_options.targets.clear();
         self.disable_prompts();
     }

@@ -72,6 +72,8 @@ pub(super) fn resolve_run_options(
             .timeout
             .or_else(|| number("ANSIBLE_TIMEOUT", "timeout"))
             .unwrap_or(10),
+        ssh_retries: ssh_retries(config)?,
+        outlives_connections: false,
         becomes: connection.becomes
             || config.flag("ANSIBLE_BECOME", "privilege_escalation", "become").unwrap_or(false),
         become_method: connection
@@ -123,6 +125,7 @@ pub(super) fn resolve_run_options(
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
         fingerprinter: None,
         call_log: None,
+        baselines: None,
         is_strict: config.flag("ENGINE_STRICT", "engine", "strict") == Some(true),
         become_exe: escalation("ANSIBLE_BECOME_EXE", "become_exe"),
         become_flags: escalation("ANSIBLE_BECOME_FLAGS", "become_flags"),
@@ -156,18 +159,17 @@ pub(super) fn resolve_run_options(
     })
 }
 
+fn ssh_retries(config: &Config) -> Result<u32, Vec<Diagnostic>> {
+    let retries = |section| config.number("ANSIBLE_SSH_RETRIES", section, "retries");
+    Ok(retries("ssh_connection")?.or(retries("connection")?).unwrap_or(0))
+}
+
 /// Reads how much undo data hosts keep.
 ///
 /// # Errors
 /// Fails if a limit is not a number. Ignoring it would keep data that the user does not want kept.
 fn undo_limits(config: &Config) -> Result<UndoLimits, Vec<Diagnostic>> {
-    let number = |variable: &str, key: &str| {
-        let Some(text) = config.text(variable, "engine", key) else { return Ok(None) };
-        text.trim().parse::<u32>().map(Some).map_err(|_| {
-            let summary = format!("`{key}` (`{variable}`) must be a whole number, not `{text}`");
-            vec![Diagnostic::input(summary)]
-        })
-    };
+    let number = |variable: &str, key: &str| config.number(variable, "engine", key);
     let mut limits = UndoLimits::default();
     if let Some(runs) = number("ENGINE_UNDO_RUNS", "undo_runs")? {
         limits.runs = runs as usize;

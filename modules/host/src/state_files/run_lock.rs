@@ -13,6 +13,7 @@
 use crate::calls::abstract_socket_address;
 use crate::state_files::store;
 use protocol::messages::{LockResponse, RunIdentity};
+use protocol::wire::OrphanedAgent;
 use rustix::process::Pid;
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -56,6 +57,10 @@ struct LockHolder {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "doing")]
     running_program: Option<String>,
+    /// True for an agent that finishes a request after losing its connection. Unlike an
+    /// uninterruptible program, it may be terminated.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_orphaned: bool,
     /// The PID of the agent that started that program; 0 for agents themselves.
     #[serde(default)]
     agent: u32,
@@ -176,6 +181,41 @@ pub fn disable_heartbeat_timeout() {
     });
 }
 
+/// Keeps the lock while this process finishes `program` without a controller.
+pub(crate) fn hold_as_orphan(program: &str) {
+    update_if_exists(|holders| {
+        for holder in holders.iter_mut().filter(|holder| holder.pid == std::process::id()) {
+            (holder.last_heartbeat, holder.is_orphaned) = (never_expires(), true);
+            holder.running_program = Some(program.to_owned());
+        }
+    });
+}
+
+/// Returns the agent that holds the lock only to finish a program which may be terminated.
+pub(crate) fn orphaned_holder() -> Option<OrphanedAgent> {
+    let (processes, mut found) = (ProcFs(Path::new(PROC_PATH)), None);
+    update_if_exists(|holders| {
+        let is_uninterruptible =
+            |agent: &LockHolder| holders.iter().any(|it| it.agent == agent.pid);
+        found = holders.iter().filter(|holder| !is_uninterruptible(holder)).find_map(|holder| {
+            // An agent does not notice a connection that has died silently.
+            let program = if holder.is_orphaned {
+                holder.running_program.clone()
+            } else if has_missed_heartbeats(holder) {
+                processes.live_child(holder.pid).and_then(|child| processes.name_of(child))
+            } else {
+                None
+            };
+            Some(OrphanedAgent { pid: holder.pid, program: program? })
+        });
+    });
+    found
+}
+
+fn has_missed_heartbeats(holder: &LockHolder) -> bool {
+    monotonic_secs().saturating_sub(holder.last_heartbeat) > HEARTBEAT_TIMEOUT_SECS
+}
+
 /// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds
 /// the lock even if this agent is killed.
 pub(crate) fn add_child_holder(id: u32, program: &str) {
@@ -188,6 +228,7 @@ pub(crate) fn add_child_holder(id: u32, program: &str) {
                 start_ticks: start_time,
                 last_heartbeat: never_expires(),
                 running_program: Some(program.to_owned()),
+                is_orphaned: false,
                 agent: own_pid,
                 ..holder
             });
@@ -214,12 +255,10 @@ pub(crate) fn monotonic_secs() -> u64 {
 /// returns true if it did. A holder with a running child is spared, because its controller may only
 /// be suspended.
 fn kill_if_stale(holder: &LockHolder, processes: ProcFs<'_>) -> bool {
-    let stale_pid = to_pid(holder.pid).filter(|_| {
-        holder.pid != std::process::id()
-            && monotonic_secs().saturating_sub(holder.last_heartbeat) > HEARTBEAT_TIMEOUT_SECS
-    });
+    let stale_pid = to_pid(holder.pid)
+        .filter(|_| holder.pid != std::process::id() && has_missed_heartbeats(holder));
     let stale_pid =
-        stale_pid.filter(|_| processes.is_readable() && !processes.has_live_child(holder.pid));
+        stale_pid.filter(|_| processes.is_readable() && processes.live_child(holder.pid).is_none());
     stale_pid
         .is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
@@ -261,6 +300,7 @@ fn acquire_in(
                 boot_id,
                 last_heartbeat: monotonic_secs(),
                 running_program: None,
+                is_orphaned: false,
                 agent: 0,
                 lent_until: None,
             });
@@ -322,12 +362,17 @@ impl ProcFs<'_> {
         }
     }
 
-    /// Returns true if the process has a live child.
-    fn has_live_child(self, id: u32) -> bool {
+    /// Returns a live child of the process.
+    fn live_child(self, id: u32) -> Option<u32> {
         let all = std::fs::read_dir(self.0).into_iter().flatten().flatten();
-        let mut processes =
-            all.filter_map(|entry| self.find(entry.file_name().to_str()?.parse().ok()?));
-        processes.any(|other| other.parent == id && !other.dead)
+        let mut ids = all.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        ids.find(|other| self.find(*other).is_some_and(|other| other.parent == id && !other.dead))
+    }
+
+    /// Returns the name of a process. Its arguments may be secret.
+    fn name_of(self, id: u32) -> Option<String> {
+        let name = std::fs::read_to_string(self.0.join(id.to_string()).join("comm")).ok()?;
+        Some(name.trim_end().to_owned())
     }
 
     /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable
@@ -391,6 +436,7 @@ mod tests {
             running_program: None,
             agent: 0,
             lent_until: None,
+            is_orphaned: false,
         }
     }
 
@@ -404,7 +450,7 @@ mod tests {
     }
 
     fn works(id: u32) -> bool {
-        ProcFs(Path::new(PROC_PATH)).has_live_child(id)
+        ProcFs(Path::new(PROC_PATH)).live_child(id).is_some()
     }
 
     fn child_of(id: u32) -> rustix::process::Pid {

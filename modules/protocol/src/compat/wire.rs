@@ -341,6 +341,7 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
         | FromAgent::Suspended { .. }
         | FromAgent::ClaimArchives(_)
         | FromAgent::ShareArchive(..)
+        | FromAgent::CollectedResults(_)
         | FromAgent::NeedArchive(_) => return Vec::new(),
         FromAgent::Hello(Hello {
             version,
@@ -367,7 +368,7 @@ pub fn from_agent(message: FromAgent) -> Vec<messages::FromAgent> {
         }
         FromAgent::SshPortOpened(port) => Released::LetIn(port),
         FromAgent::PredictedLockout(reason) => Released::WouldShut(reason),
-        FromAgent::Locked(lock_response) => Released::Locked(lock_response),
+        FromAgent::Locked(lock_response, _) => Released::Locked(lock_response),
         FromAgent::Ledger { ledger, root_has_ledger } => Released::Ledger {
             damaged: ledger.as_ref().err().cloned(),
             ledger: ledger.unwrap_or_default(),

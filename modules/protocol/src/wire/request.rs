@@ -112,6 +112,10 @@ pub struct ProcessSettings {
     /// The module's timeout; 0 for no limit.
     #[serde(default)]
     pub timeout_seconds: u64,
+    /// True if the module finishes although the connection is lost. Only a controller that sends
+    /// `Abort` when it is interrupted may set this.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub outlives_connection: bool,
     /// Set if the output of slow programs is reported while they run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live_output: Option<LiveOutput>,
@@ -191,6 +195,9 @@ pub struct Planning {
     /// True if a plan lists each recursive change as one change.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub summarises_trees: bool,
+    /// True if the completion also has the answer to [`Inspection::PresentChanges`].
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub reports_present_changes: bool,
 }
 
 /// How a host recovers if a change blocks logins.
@@ -270,13 +277,16 @@ impl Mode {
     }
 }
 
-/// A question that the controller asks before it runs the original of a built-in module.
+/// A question about the host, whose answer changes neither the host nor its plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Inspection {
     /// Fails unless one of these programs is installed, or a planned task may install it.
     FindProgram(Vec<String>),
     /// Returns the changes that the request's module would make.
     DryRun,
+    /// Returns the changes that the module would make if nothing else were planned, with only their
+    /// old values. If the answer differs at two times, the module's resources have changed in between.
+    PresentChanges,
     /// Fails if the request's protection forbids one of these changes.
     CheckProtection(Vec<Change>),
 }

@@ -1,11 +1,14 @@
 //! The `synchronize` module: synchronizes directories with rsync, which runs on the source side.
 
 use contract::{arguments, module};
+use formats::digest::ContentHasher;
 use host::{Command, Host};
+use protocol::arguments::Arguments;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::value::Value;
+use protocol::value::{Map, Value};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,6 +18,7 @@ choices! { pub enum Mode { Push = "push", Pull = "pull" } }
 const CHANGE_PREFIX: &str = "<<CHANGED>>";
 /// The maximum number of changes that are reported individually.
 const MAX_REPORTED_CHANGES: usize = 500;
+const DIGEST_DIGITS: usize = 32;
 
 arguments! {
     pub struct Args {
@@ -151,7 +155,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.delete && args.remote.is_none() {
         require_no_mounts(args, &lines, host)?;
     }
-    let mut unlisted = 0;
+    let (mut unlisted, mut unlisted_lines) = (0, ContentHasher::default());
     for (index, line) in lines.iter().enumerate() {
         let change = parse_itemized_change(line, &args.dest);
         // Reviewers and the rules that protect resources must see every removal.
@@ -159,11 +163,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.record_change(change);
         } else {
             unlisted += 1;
+            // Hashing cannot fail.
+            let _ = writeln!(unlisted_lines, "{line}");
         }
     }
     if unlisted > 0 {
         let overflow_summary = format!("{unlisted} more beneath {}", args.dest);
-        host.record_change(Change::new(Action::Update, "file", overflow_summary));
+        // The digest holds an apply to these very changes, and not only to their number.
+        let digest = &unlisted_lines.hex_digest()[..DIGEST_DIGITS];
+        host.record_change(Change::new(Action::Update, "file", overflow_summary).field(
+            "digest",
+            Value::Null,
+            digest,
+        ));
     }
     let strip_markers = |text: &str| text.replace(CHANGE_PREFIX, "");
     let command = build_command(argv);
@@ -212,6 +224,25 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
         }
     }
     Ok(())
+}
+
+/// Returns the rsync command line that lists what a task may read from its source, which must be local.
+/// Returns `None` if the arguments are invalid.
+pub fn listing_argv(args: &Map) -> Option<Vec<String>> {
+    let args = Args {
+        remote: None,
+        rsync_path: None,
+        far: None,
+        link_dest: None,
+        delete: false,
+        checksum: false,
+        ..Args::parse("synchronize", args).ok()?
+    };
+    let mut argv = rsync_argv(&args);
+    // The destination.
+    argv.pop();
+    argv.insert(1, "--list-only".into());
+    Some(argv)
 }
 
 /// Builds the rsync command line from the task's arguments. `args.far` is the remote rsync command
@@ -347,7 +378,6 @@ fn parse_itemized_change(line: &str, dest: &str) -> Change {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use protocol::arguments::Arguments;
     use serde_json::json;
 
     fn line(json: serde_json::Value) -> String {

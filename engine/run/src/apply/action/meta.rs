@@ -63,6 +63,9 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         "reset_connection" => {
             let target = resolve_target(ctx, scope)?;
             // A plan needs no new login, and reconnecting would discard the agent's overlay.
+            if let Some(message) = ctx.run.verify_login_before_disconnecting(&target).await {
+                return Ok(ActionResult::failed(message));
+            }
             if ctx.run.mode.is_apply() {
                 ctx.run.remotes.reset(&target.connection).await;
             }

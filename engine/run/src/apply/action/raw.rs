@@ -61,11 +61,12 @@ pub(crate) async fn raw(
             ..ActionResult::ok(returns)
         }));
     }
+    let target = resolve_target(ctx, scope)?;
+    ctx.run.recheck_before_change(&target).await?;
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }
     resumed_checks::before_change(ctx).await?;
-    let target = resolve_target(ctx, scope)?;
     let line =
         match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
             Some(shell) => format!("{shell} -c {}", single_quoted(&line)),
@@ -137,6 +138,9 @@ pub(crate) async fn wait_for_connection(
         (Instant::now(), checked_duration("timeout", number("timeout", 600.0))?);
     tokio::time::sleep(checked_duration("delay", number("delay", 0.0))?).await;
     let target = resolve_target(ctx, scope)?;
+    if let Some(message) = ctx.run.verify_login_before_disconnecting(&target).await {
+        return Ok(ActionResult::failed(message));
+    }
     let mut polling_connection = target.connection.clone();
     if let (Some(ssh), true) =
         (polling_connection.kind.ssh_mut(), args.contains_key("connect_timeout"))

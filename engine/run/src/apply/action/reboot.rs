@@ -146,10 +146,14 @@ pub(crate) async fn reboot(
             None,
         ));
     }
+    ctx.run.recheck_before_change(&target).await?;
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }
     resumed_checks::before_change(ctx).await?;
+    if let Some(message) = ctx.run.verify_login_before_disconnecting(&target).await {
+        return Ok(failed(message, None));
+    }
     let started = Instant::now();
     let permit = ctx.run.limits.forks.acquire().await;
     let boot_id_output = ctx

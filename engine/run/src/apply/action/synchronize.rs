@@ -1,7 +1,9 @@
 //! `synchronize`: runs rsync on the controller, or on the delegate, and connects it to the task's
 //! host.
 
-use crate::apply::context::TaskContext;
+mod source;
+
+use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::run_module_on;
 use crate::apply::module::target::{controller_target, delegate_host, resolve_target};
 use crate::apply::outcome::action_result::ActionResult;
@@ -33,23 +35,15 @@ pub(crate) async fn synchronize(
         Some(_) => resolve_target(ctx, scope)?,
         None => controller_target(),
     };
-    let text = |args: &Map, name: &str| {
-        args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
-    };
-    // Strip quotes around a path.
-    for name in ["src", "dest"] {
-        let unquoted = text(&args, name)
-            .and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
-        unquoted.map(|path| args.insert(name.into(), Value::from(path)));
-    }
     let is_local = matches!(rsync_target.connection.kind, ConnectionKind::Local);
-    if is_local {
-        let pull = text(&args, "mode").as_deref() == Some("pull");
-        let name = if pull { "dest" } else { "src" };
-        if let Some(path) = text(&args, name) {
-            args.insert(name.into(), Value::from(controller_path(scope, &path, pull)));
-        }
+    let sends_controller_files =
+        resolve_paths(scope, &mut args, is_local) && calls::current().is_some();
+    // If the plan shows only the arguments, it has not read the source, and there is no reviewer.
+    if sends_controller_files && ctx.run.mode.is_apply() && ctx.reviewer(scope).is_some() {
+        source::add_to_call(ctx, &args)?;
     }
+    let args_to_review =
+        (sends_controller_files && ctx.run.mode.will_be_applied()).then(|| args.clone());
     let mut rsync_target = rsync_target;
     let is_push = text(&args, "mode").as_deref() != Some("pull");
     let remote_user = user.clone();
@@ -98,6 +92,9 @@ pub(crate) async fn synchronize(
     }
     let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
     let mut result = run_module_on(ctx, scope, &rsync_target, "synchronize", args).await?;
+    if let Some(args) = args_to_review.filter(|_| result.status == Status::Ok) {
+        source::add_to_call(ctx, &args)?;
+    }
     // A push changes the task's own host.
     result.delegate.take_if(|_| is_push);
     if let Some(dest) = dest.filter(|_| ctx.run.mode.predicts_apply()) {
@@ -110,6 +107,41 @@ pub(crate) async fn synchronize(
         mark_destination_unknown(ctx, &receiver, &dest, &result).await?;
     }
     Ok(result)
+}
+
+/// In a plan, completes the call of a task that is skipped, but that the apply may reach.
+pub(crate) fn describe_skipped_call(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<()> {
+    let is_local = delegate_host(ctx, scope)?.is_none()
+        || matches!(resolve_target(ctx, scope)?.connection.kind, ConnectionKind::Local);
+    if resolve_paths(scope, &mut args, is_local) && ctx.run.mode.will_be_applied() {
+        source::add_to_call(ctx, &args)?;
+    }
+    Ok(())
+}
+
+fn text(args: &Map, name: &str) -> Option<String> {
+    args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
+}
+
+/// Strips quotes around the paths, and makes the controller's path absolute if rsync runs there. Returns
+/// true if that path is the source.
+fn resolve_paths(scope: &HostScope, args: &mut Map, is_local: bool) -> bool {
+    for name in ["src", "dest"] {
+        let unquoted = text(args, name)
+            .and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
+        unquoted.map(|path| args.insert(name.into(), Value::from(path)));
+    }
+    let pull = text(args, "mode").as_deref() == Some("pull");
+    let name = if pull { "dest" } else { "src" };
+    let Some(path) = text(args, name).filter(|_| is_local) else { return false };
+    let path = controller_path(scope, &path, pull);
+    let is_source = !pull && path.starts_with('/');
+    args.insert(name.into(), Value::from(path));
+    is_source
 }
 
 /// Turns the planned creation of `dest` into an update if an earlier task of the plan creates that

@@ -157,11 +157,7 @@ impl TaskContext<'_> {
     /// that is not built in, or whatever answers an HTTP request.
     pub(crate) fn runs_program(&self) -> bool {
         let module = short_name(&self.task.action.module);
-        let traits = controller_actions::traits(module);
-        traits.takes_command_line
-            || traits.sends_http_request
-            || !is_built_in(module)
-            || is_original()
+        controller_actions::has_no_end_state(module) || !is_built_in(module) || is_original()
     }
 
     /// Starts tracking a call with these arguments, if the run records calls or is held to them.
@@ -252,9 +248,13 @@ impl TaskContext<'_> {
         let are_changes_vague = LazyCell::new(|| {
             self.runs_command() || self.run.mode.will_be_applied() && has_name_with_gaps(outcome)
         });
+        let is_command = controller_actions::has_no_end_state(short_name(&self.task.action.module));
         for PlannedCall { call, shows_arguments, has_effects, delegate } in &outcome.calls {
             let mut machines = delegate.as_deref().into_iter().chain([self.host]);
+            // An idle command gets no call. With one, a loop item could pass for a listed item that has
+            // the same command line.
             let may_converge = !outcome.is_failure()
+                && (*has_effects || !is_command)
                 && machines.any(|machine| log.grants_declared_state(machine))
                 && call.is_known_except(&OPEN_ARGUMENTS);
             if !(*shows_arguments || may_converge || *has_effects || has_original) {

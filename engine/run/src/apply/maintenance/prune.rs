@@ -13,6 +13,7 @@ use super::recorded_task_info;
 use super::undo::access::is_access_file;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
+use crate::apply::run::connection_options::Target;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::options::PruneSettings;
 use crate::apply::run::progress::HostExit;
@@ -395,6 +396,8 @@ impl<'a> HostPruner<'a> {
             orphans: orphans.to_vec(),
             removes_packages: self.options.packages,
         };
+        let target = Target { connection: connection.clone(), user: user.clone(), delegate: None };
+        run.recheck_before_change(&target).await?;
         let mut request = run.ledger_request(&query, Permission::Any);
         request.module.clone_from(&name.module);
         request.notifications.handlers =

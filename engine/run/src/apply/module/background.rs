@@ -61,6 +61,12 @@ pub(crate) async fn run(
         &render_environment(ctx, scope)?.1,
         ctx.run.templates.vault(),
     ));
+    // A job that nobody waits for is the usual way to reboot, or to restart the network, by command.
+    if poll == 0.0
+        && let Some(message) = ctx.run.verify_login_before_disconnecting(target).await
+    {
+        return Ok(ActionResult::failed(message));
+    }
     let id = ctx.run.new_job_id();
     let mut job_args = Map::default();
     job_args.insert("jid".into(), id.as_str().into());

@@ -104,10 +104,12 @@ pub(crate) async fn send_with_journal_step(
     // The review depends on what the host's earlier tasks did, so it follows the waits.
     let gate = call.restrict(&decisions, reviewer, &mut request)?;
     let _live_output = live_output::follow(ctx, scope, &mut request, &decisions.redactor);
-    let result = call.send(&gate, request).await;
+    let watched_call = call.watched_call(&decisions, &request);
+    let mut result = call.send(&gate, request).await;
 
-    if let Ok(completion) = &result {
+    if let Ok(completion) = &mut result {
         call.report_missing_handler(gate, &completion.response)?;
+        call.record_baseline(watched_call, completion).await;
     }
     call.record_attempt(&decisions, step, &result);
     Ok(call.record_completion(&decisions, arguments_text, result?).await)

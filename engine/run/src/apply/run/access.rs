@@ -1,10 +1,11 @@
-//! Checks that `engine` can still log in to hosts before the end of a run that may have changed
-//! firewalls, sshd, keys or accounts. The check uses a new connection, because an existing one
-//! survives such changes.
+//! Checks that `engine` can still log in to a host whose firewall, sshd, keys or accounts the run may
+//! have changed. The check uses a new connection, because an existing one survives such changes. It
+//! precedes whatever gives up that connection, which is needed to roll them back.
 
 mod other_accounts;
 
 use super::Run;
+use super::connection_options::Target;
 use super::progress::HostExit;
 use super::records::queries::Login;
 use crate::vars::HostScope;
@@ -18,7 +19,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
-use transport::{Become, Connection, ConnectionKind};
+use transport::{Become, Connection, ConnectionKind, is_permission_denied};
 
 /// How long to retry logging in before a host is considered locked out. Its sshd may just be
 /// restarting.
@@ -146,6 +147,29 @@ impl Run {
     /// no firewall port is opened.
     pub async fn check_access_before_abort(&self) -> Result<(), Vec<Diagnostic>> {
         self.check_access(false).await
+    }
+
+    /// Checks a new login before a step that ends the working connection to a machine, such as a
+    /// reboot. If the machine was locked out, returns the step's error; the run reports the details.
+    pub(crate) fn verify_login_before_disconnecting<'a>(
+        &'a self,
+        target: &'a Target,
+    ) -> BoxFuture<'a, Option<&'static str>> {
+        Box::pin(async move {
+            let host = &target.connection.host;
+            let is_connected = |(open, _): &Login| *open == target.connection;
+            // The step may be the first to use another port or user, which leaves the old connection open.
+            if !self.mode.is_apply() || !self.remotes.agent_targets(host).iter().any(is_connected) {
+                return None;
+            }
+            let logins = self.access_changes.take_for_host(host);
+            if logins.is_empty() {
+                return None;
+            }
+            let lockout = self.check_logins(host, &logins, true).await?;
+            self.access_changes.lockouts.lock().await.push(lockout);
+            Some("not run, because the host refused a new login after this run's changes")
+        })
     }
 
     /// Returns true if the run has made changes that may cause a lockout, and has not checked them
@@ -524,11 +548,6 @@ impl Run {
 /// Returns true if changes to the host can make it refuse this connection.
 fn needs_login(connection: &Connection) -> bool {
     connection.kind.ssh().is_some() || matches!(connection.kind, ConnectionKind::Bus(_))
-}
-
-/// Returns true if ssh reported that the server denied the login.
-pub(super) fn is_permission_denied(error: &Diagnostic) -> bool {
-    error.notes.iter().any(|line| line.contains("Permission denied"))
 }
 
 /// Returns true if sshd responded, in which case another account may be able to log in. For an

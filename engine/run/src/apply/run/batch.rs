@@ -29,6 +29,8 @@ use std::sync::{Arc, Mutex};
 
 /// A batch of hosts that run a play together.
 pub(crate) struct Batch {
+    /// The position of the batch's play in the run.
+    pub(crate) play_number: usize,
     pub(crate) instance: Arc<PlayInstance>,
     /// The batch's start in microseconds since 1970, which identifies it in undo data.
     pub(crate) started: u64,

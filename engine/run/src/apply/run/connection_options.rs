@@ -129,6 +129,19 @@ impl<'a> ConnectionOptions<'a> {
         Ok(connection)
     }
 
+    fn set_retries(&self, host: &str) -> Result<()> {
+        const VARIABLE: &str = "ansible_ssh_retries";
+        let invalid = |reason| Box::new(Diagnostic::input(format!("`{VARIABLE}` {reason}")));
+        let configured =
+            self.first_variable(&[VARIABLE])?.map(|value| u16::from_value(&value).map(u32::from));
+        let retries =
+            configured.transpose().map_err(invalid)?.unwrap_or(self.run.options.ssh_retries);
+        if retries > 0 {
+            remote::unstable::set_retries(&self.run.remotes, host, retries);
+        }
+        Ok(())
+    }
+
     fn configured_connection(&self) -> Result<Connection> {
         let host = self.scope.host_name().unwrap_or_default().to_owned();
         self.run.fleet.check_variable_files(&host)?;
@@ -155,7 +168,7 @@ impl<'a> ConnectionOptions<'a> {
             self.run.remotes.set_agent_fallback_dir(&host, &directory);
         }
         match short_kind {
-            "ssh" | "smart" | "paramiko" | "paramiko_ssh" | "openssh" => {}
+            "ssh" | "smart" | "paramiko" | "paramiko_ssh" | "openssh" => self.set_retries(&host)?,
             "socket" => {
                 let path = self
                     .string_option(&["ansible_host"], "")?

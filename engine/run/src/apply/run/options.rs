@@ -35,6 +35,11 @@ pub struct RunOptions {
     pub allowed_hosts: Option<super::allowed_hosts::AllowedHosts>,
     /// `-T`, in seconds.
     pub connect_timeout_seconds: u64,
+    /// `[ssh_connection] retries`.
+    pub ssh_retries: u32,
+    /// True if a task finishes although its connection is lost. The process must then call
+    /// `remote::unstable::abort` if it is interrupted.
+    pub outlives_connections: bool,
     /// `-b`.
     pub becomes: bool,
     /// `--become-method`.
@@ -102,6 +107,8 @@ pub struct RunOptions {
     pub fingerprinter: Option<Arc<plan::fingerprint::Fingerprinter>>,
     /// Receives the calls of a plan that is going to be applied.
     pub call_log: Option<Arc<plan::calls::CallLog>>,
+    /// Receives the baselines of a plan that this process goes on to apply.
+    pub baselines: Option<Arc<super::recheck::Baselines>>,
     /// `--strict`: an apply makes only the changes that its plan lists.
     pub is_strict: bool,
     /// The default `become_exe` for tasks.
@@ -187,13 +194,17 @@ pub struct PruneSettings {
 }
 
 impl PruneSettings {
-    /// The resources that a plan removes.
+    /// The resources that a plan removes. A host whose prune has failed in the plan has none, even if
+    /// the cause no longer holds.
     pub fn planned_removals(plan: &Plan) -> HashSet<(String, String, String)> {
         let tasks = plan.plays.iter().filter(|play| play.undeclared).flat_map(|play| &play.tasks);
         let rows = tasks.flat_map(|task| &task.hosts);
-        rows.flat_map(|(host, row)| {
-            row.changes.iter().map(|c| (host.clone(), c.kind.clone(), c.name.clone()))
-        })
-        .collect()
+        let refused: HashSet<&String> =
+            rows.clone().filter(|(_, row)| row.failed).map(|(host, _)| host).collect();
+        rows.filter(|(host, _)| !refused.contains(host))
+            .flat_map(|(host, row)| {
+                row.changes.iter().map(|c| (host.clone(), c.kind.clone(), c.name.clone()))
+            })
+            .collect()
     }
 }

@@ -4,6 +4,7 @@
 //! that a host receives each only once, whichever modules use it.
 
 use host::processes::python::encode_cached_libraries;
+use language::files::inputs::read_code;
 use language::plugins::stand_ins;
 use playbook::library;
 use remote::ContentStore;
@@ -119,7 +120,13 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
     let mut files = Files::new();
     if let CoreLibrary::Installed(package) | CoreLibrary::Fetched(package) = module.core {
         let archive_path = Path::new("ansible/module_utils");
-        add_python_files(&package.join("module_utils"), archive_path, &mut files)?;
+        // Like `engine` itself, this library may differ between the machines that plan and apply.
+        add_python_files(
+            &package.join("module_utils"),
+            archive_path,
+            |path| std::fs::read(path),
+            &mut files,
+        )?;
         files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
     }
     let packages: &[&str] = match module.core {
@@ -145,6 +152,7 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
             add_python_files(
                 &adjacent_utils,
                 &Path::new(package).join("module_utils"),
+                read_code,
                 &mut files,
             )?;
         }
@@ -188,7 +196,7 @@ fn collection_files(module: &PythonModule<'_>) -> io::Result<Vec<Files>> {
             continue;
         };
         let mut files = Files::new();
-        add_python_files(&root.join(&archive_path), &archive_path, &mut files)?;
+        add_python_files(&root.join(&archive_path), &archive_path, read_code, &mut files)?;
         for text in files.values() {
             pending.extend(imported_collections(&String::from_utf8_lossy(text)));
         }
@@ -207,14 +215,19 @@ fn imported_collections(text: &str) -> Vec<PathBuf> {
 }
 
 /// Reads all `.py` files under `directory` into `files`, under `archive_path`.
-fn add_python_files(directory: &Path, archive_path: &Path, files: &mut Files) -> io::Result<()> {
+fn add_python_files(
+    directory: &Path,
+    archive_path: &Path,
+    read: fn(&Path) -> io::Result<Vec<u8>>,
+    files: &mut Files,
+) -> io::Result<()> {
     for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         let name = archive_path.join(path.file_name().unwrap_or_default());
         if path.extension().is_some_and(|extension| extension == "py") {
-            files.insert(name, std::fs::read(path)?);
+            files.insert(name, read(&path)?);
         } else if !path.ends_with("__pycache__") && path.is_dir() {
-            add_python_files(&path, &name, files)?;
+            add_python_files(&path, &name, read, files)?;
         }
     }
     Ok(())

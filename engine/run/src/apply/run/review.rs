@@ -131,6 +131,14 @@ impl Reviewer<'_> {
         self.guard.approve_call(self.task, self.host, found, call).await
     }
 
+    /// Stops the host, because somebody else has changed the resources of these changes. Returns them
+    /// without secrets.
+    pub(crate) fn reject_foreign_changes(&self, changes: Vec<Change>) -> PlannedResult {
+        let found = self.to_plan_row(changes);
+        self.guard.reject_foreign_changes(self.task, self.host, &found);
+        found
+    }
+
     /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
     pub(crate) fn to_plan_row(&self, mut changes: Vec<Change>) -> PlannedResult {
         for redactor in
@@ -165,7 +173,8 @@ impl Reviewer<'_> {
         // An async job cannot ask the controller about the changes that an excerpt leaves out.
         let subject = loop_subject.filter(|_| request.module != ASYNC_WRAPPER_MODULE);
         // The agent cannot compare arguments, so it must ask about a call whose arguments differ.
-        let permit = if self.is_call_unreviewed() {
+        // It must also ask on a host that has been stopped since the task was prepared.
+        let permit = if self.is_call_unreviewed() || self.guard.has_stopped(self.host) {
             TaskPermit::default()
         } else {
             review.permit().excerpt(subject)

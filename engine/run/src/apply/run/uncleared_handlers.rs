@@ -2,7 +2,6 @@
 //! them. A handler that reboots without waiting is the usual cause.
 
 use super::Run;
-use super::access::is_permission_denied;
 use super::progress::HostExit;
 use formats::shell::quoted;
 use language::diagnostic::{Diagnostic, Kind};
@@ -11,6 +10,7 @@ use protocol::messages::PendingHandler;
 use protocol::wire::HandlerOwner;
 use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
+use transport::is_permission_denied;
 
 /// How long the end of a run waits for such a host.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(120);

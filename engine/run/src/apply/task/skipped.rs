@@ -1,6 +1,7 @@
 //! Records the calls of tasks that a plan skips because of an earlier task's result. After a step
 //! with unlisted effects, that result is only an expectation.
 
+use crate::apply::action::synchronize;
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::arguments::{content, render_arguments, render_known_arguments};
 use crate::apply::module::subject::module_may_have_effects;
@@ -107,6 +108,12 @@ impl TaskContext<'_> {
             for removal in placeholder::removals(self, module, &args) {
                 self.list_skipped(scope, removal);
             }
+        }
+        // Without its source, the call matches none of the apply, which is then refused.
+        if module == "synchronize"
+            && let Err(error) = synchronize::describe_skipped_call(self, scope, args.clone())
+        {
+            tracing::debug!(task = %self.task.place, kind = ?error.kind, "the source of a skipped task cannot be read");
         }
         if content::may_send_content(module)
             && let Ok(content::ModuleCall::Ready { args, display, .. }) =

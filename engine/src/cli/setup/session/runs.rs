@@ -13,10 +13,10 @@ use run::declarations::Collector;
 use run::explain::Inspector;
 use run::graph::compile::Compiler;
 use run::graph::tags::Selection;
+use run::unstable::RunOptions;
 use run::unstable::{Mode, RunParts, new_run};
 use run::vars::prediction::Prediction;
 use run::vars::{Fleet, Login, Options, parse_extra_vars};
-use std::borrow::Cow;
 use std::sync::Arc;
 
 impl Session {
@@ -31,19 +31,24 @@ impl Session {
         self.create_run(mode, None, observer)
     }
 
-    /// Like `new_run`, for a run that callbacks can stop. Fails if they have refused it already.
+    /// Like `new_run`, for a run that callbacks can stop. Fails if they have refused it already. Its tasks
+    /// outlive their connections, so the caller must handle signals (see `apply::signals`).
     pub(crate) fn new_guarded_run(
         &self,
         is_apply: bool,
         observer: Arc<dyn Observer>,
         guard: &CallbackGuard,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
-        let mut session = Cow::Borrowed(self);
         if guard.needs_lockstep {
             tracing::debug!("a callback may stop the run between tasks, so tasks run in lockstep");
-            session.to_mut().run_options.disables_optimizations = true;
         }
-        let run = session.new_run(is_apply, observer)?;
+        let options = RunOptions {
+            disables_optimizations: self.run_options.disables_optimizations || guard.needs_lockstep,
+            outlives_connections: true,
+            ..self.run_options.clone()
+        };
+        let mode = if is_apply { Mode::Apply } else { Mode::Check { will_be_applied: false } };
+        let run = self.create_run_with(options, mode, None, observer)?;
         guard.attach_to(&run)?;
         Ok(run)
     }
@@ -119,6 +124,16 @@ impl Session {
         prediction: Option<Prediction>,
         observer: Arc<dyn Observer>,
     ) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        self.create_run_with(self.run_options.clone(), mode, prediction, observer)
+    }
+
+    fn create_run_with(
+        &self,
+        run_options: RunOptions,
+        mode: Mode,
+        prediction: Option<Prediction>,
+        observer: Arc<dyn Observer>,
+    ) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mut extra = protocol::hash_map::IndexMap::default();
         for option in &self.playbook.extra_vars {
             extra.extend(parse_extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
@@ -142,7 +157,7 @@ impl Session {
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
         fleet.prediction = prediction;
-        fleet.caches_templates = !self.run_options.disables_optimizations;
+        fleet.caches_templates = !run_options.disables_optimizations;
         fleet.login = Login {
             user: self.run_options.user.clone(),
             key_file: self.run_options.key_file.clone(),
@@ -158,7 +173,7 @@ impl Session {
             remotes: self.remotes.clone(),
             observer,
             mode,
-            options: self.run_options.clone(),
+            options: run_options,
             inventory_sources: self.inventory_sources.clone(),
         }))
     }

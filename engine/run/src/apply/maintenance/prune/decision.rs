@@ -72,10 +72,11 @@ impl Run {
 
     /// Returns true if the run may ask a host to remove an orphan without further judgement.
     pub(super) fn is_approved(&self, host: &str, orphan: &Orphan) -> bool {
-        let is_unlimited =
-            self.options.prune.as_ref().is_some_and(|options| {
-                options.reviewed.is_some() || options.most == Some(usize::MAX)
-            });
+        // A library caller passes a saved plan's removals without a decision.
+        let is_unlimited = self.options.prune.as_ref().is_some_and(|options| {
+            options.most == Some(usize::MAX)
+                || options.reviewed.is_some() && self.options.prune_decision.is_none()
+        });
         !self.mode.is_apply()
             || is_unlimited
             || orphan.retention.is_some()

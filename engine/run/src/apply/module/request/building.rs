@@ -13,8 +13,8 @@ use language::diagnostic::Result;
 use protocol::messages::JournalStep;
 use protocol::value::Map;
 use protocol::wire::{
-    Encoded, LockoutProtection, Notifications, Permission, ProcessSettings, Recording, Request,
-    Secrecy, Secrets,
+    Encoded, LockoutProtection, Mode, Notifications, Permission, ProcessSettings, Recording,
+    Request, Secrecy, Secrets,
 };
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -77,6 +77,9 @@ impl ModuleCall<'_> {
                 python_candidates,
                 directory: working_directory(ctx, target),
                 timeout_seconds,
+                outlives_connection: ctx.run.options.outlives_connections
+                    && mode == Mode::Apply
+                    && (decisions.reach.host || decisions.reach.server),
                 ..ProcessSettings::default()
             },
             recording: Recording {

@@ -108,9 +108,16 @@ impl<'a> ModuleCall<'a> {
         }
         let rollback_timer = revert_after::rollback_timer(ctx, scope)?;
         let placeholder_cause = display.placeholder_cause.as_ref();
+        let is_only_checked = is_only_checked(ctx, scope);
         let planning = Planning {
+            // A temporary path has another name each time.
+            reports_present_changes: ctx.run.options.baselines.is_some()
+                && matches!(mode, Mode::Plan { .. })
+                && !is_only_checked
+                && !modules::registry::is_read_only(module)
+                && !traits.returns_temporary_path,
             placeholder_cause: placeholder_cause.map(|cause| cause.reveal().to_string()),
-            is_only_checked: is_only_checked(ctx, scope),
+            is_only_checked,
             is_before_any_change: !ctx.run.mode.is_apply()
                 && ctx.run.progress.has_no_possible_effects(),
             observes: self.observes(mode, conditional_task.is_some()),

@@ -6,6 +6,7 @@ use crate::apply::context::calls;
 use crate::apply::module::controller_files::{self, ArgumentsText};
 use crate::apply::module::{possible_removals, rules};
 use crate::apply::outcome::disclosure::record_private_content;
+use crate::apply::run::recheck::WatchedCall;
 use crate::apply::run::records::journal::StepReservation;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
@@ -13,9 +14,46 @@ use language::diagnostic::{Kind, Result};
 use protocol::change::{Action, Change};
 use protocol::messages::{Response, Status};
 use protocol::value::Value;
-use protocol::wire::Completion;
+use protocol::wire::{Completion, Request};
 
 impl ModuleCall<'_> {
+    /// Returns what the apply needs to recheck a planned request, if it will.
+    pub(super) fn watched_call(
+        &self,
+        decisions: &Decisions<'_>,
+        request: &Request,
+    ) -> Option<Box<WatchedCall>> {
+        let ModuleCall { ctx, scope, target, module, .. } = *self;
+        request.planning.reports_present_changes.then(|| {
+            Box::new(WatchedCall {
+                task: ctx.task_info.clone(),
+                host: ctx.host.to_owned(),
+                play: ctx.batch.play_number,
+                target: target.clone(),
+                module: module.to_owned(),
+                args: request.args.clone(),
+                process: request.process.clone(),
+                has_secrets: decisions.has_secrets,
+                is_hidden: scope.hidden,
+                redactor: decisions.redactor.clone(),
+                baseline: Vec::new(),
+            })
+        })
+    }
+
+    /// Keeps a call for the recheck, unless its outcome depends on what the apply does first.
+    pub(super) async fn record_baseline(
+        &self,
+        call: Option<Box<WatchedCall>>,
+        completion: &mut Completion,
+    ) {
+        if let Some((call, baseline)) = call.zip(completion.present_changes.take())
+            && matches!(completion.response.status, Status::Done | Status::Skipped)
+        {
+            Box::pin(self.ctx.run.watch_call(WatchedCall { baseline, ..*call })).await;
+        }
+    }
+
     /// Records that the request has ended, in whatever way.
     pub(super) fn record_attempt(
         &self,

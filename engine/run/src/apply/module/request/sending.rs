@@ -14,7 +14,7 @@ use protocol::wire::{Completion, Permission, Request};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 impl ModuleCall<'_> {
-    /// Waits for the task's `throttle`, and for the checks that precede a change in a resumed run.
+    /// Waits for the task's `throttle`, and for the checks that precede a change.
     /// Hold the permit until the response has arrived.
     pub(super) async fn wait_until_ready<'t>(
         &self,
@@ -29,6 +29,9 @@ impl ModuleCall<'_> {
             }
             // The semaphore is never closed.
             permit = semaphore.acquire().await.ok();
+        }
+        if request.is_live() && !modules::registry::is_read_only(self.module) {
+            ctx.run.recheck_before_change(target).await?;
         }
         if let Some(step) = request.step.as_deref().filter(|_| ctx.batch.has_serial()) {
             Box::pin(abandoned_waves::enter(ctx, target, step)).await?;

@@ -1,0 +1,108 @@
+//! Checks the `[engine]` section and its environment variables. Several of these settings restrict what
+//! an apply may do, so a mistake in one must not turn it off silently.
+
+use super::config::Config;
+use super::config_file::warn_once;
+use language::diagnostic::{Diagnostic, Result};
+use protocol::arguments::closest_match;
+
+const SECTION: &str = "engine";
+const VARIABLE_PREFIX: &str = "ENGINE_";
+
+#[derive(Clone, Copy)]
+enum ValueType {
+    Boolean,
+    Number,
+    /// The code that uses the value checks it.
+    Other,
+}
+
+/// A key's environment variable is its name in capitals, after `VARIABLE_PREFIX`.
+const KEYS: [(&str, ValueType); 13] = [
+    ("ansible_core_version", ValueType::Other),
+    ("builtin_modules", ValueType::Other),
+    ("ignore_plugin_errors", ValueType::Boolean),
+    ("keep_ledger", ValueType::Boolean),
+    ("lockstep", ValueType::Boolean),
+    ("observe", ValueType::Boolean),
+    ("original_modules", ValueType::Other),
+    ("public_environment", ValueType::Other),
+    ("python_index", ValueType::Other),
+    ("strict", ValueType::Boolean),
+    ("undo_megabytes", ValueType::Number),
+    ("undo_runs", ValueType::Number),
+    ("undo_secrets", ValueType::Boolean),
+];
+
+impl Config {
+    /// Warns about misspelt settings of `engine`. Commands that depend on these settings must call this.
+    ///
+    /// # Errors
+    /// One of them has an invalid value.
+    pub(crate) fn check_engine_section(&self) -> Result<()> {
+        let mut keys: Vec<_> = self.keys().collect();
+        keys.sort_unstable();
+        keys.into_iter()
+            .filter_map(|(section, key)| misspelt_key(section, key))
+            .for_each(warn_once);
+        let variables = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+        variables.filter_map(|name| misspelt_variable(&name)).for_each(warn_once);
+        for (key, value_type) in KEYS {
+            let variable = variable_of(key);
+            match value_type {
+                ValueType::Boolean => drop(self.boolean(&variable, SECTION, key)?),
+                ValueType::Number => drop(self.number(&variable, SECTION, key)?),
+                ValueType::Other => {}
+            }
+        }
+        self.core_version().map(drop)
+    }
+}
+
+fn variable_of(key: &str) -> String {
+    format!("{VARIABLE_PREFIX}{}", key.to_uppercase())
+}
+
+fn closest_key(name: &str) -> Option<&'static str> {
+    closest_match(&name.to_lowercase(), KEYS.map(|(key, _)| key))
+}
+
+fn misspelt_key(section: &str, key: &str) -> Option<Diagnostic> {
+    let is_known = KEYS.iter().any(|(known, _)| *known == key);
+    let warning = Diagnostic::input(format!("`{key}` in `[{section}]` is ignored"));
+    if section == SECTION {
+        let warning = warning.note("there is no such setting");
+        (!is_known).then(|| match closest_key(key) {
+            Some(known) => warning.hint(format!("did you mean `{known}`?")),
+            None => warning,
+        })
+    } else {
+        // Other sections belong to plugins, whose options may have the same names.
+        let is_misplaced = section == "defaults" && is_known
+            || closest_match(&section.to_lowercase(), [SECTION]).is_some();
+        is_misplaced.then(|| warning.hint(format!("did you mean the section `[{SECTION}]`?")))
+    }
+}
+
+fn misspelt_variable(name: &str) -> Option<Diagnostic> {
+    let known = variable_of(closest_key(name.strip_prefix(VARIABLE_PREFIX)?)?);
+    let warning = || Diagnostic::input(format!("the environment variable `{name}` is ignored"));
+    (name != known).then(|| warning().hint(format!("did you mean `{known}`?")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Another test compares that page with the settings that the code reads.
+    #[test]
+    fn the_keys_are_those_of_the_manual() {
+        let rows = include_str!("../../../docs/settings.md").lines().filter_map(|line| {
+            let (key, rest) = line.strip_prefix("| `")?.split_once("` | `")?;
+            rest.starts_with(&variable_of(key)).then_some(key)
+        });
+        let mut documented: Vec<&str> = rows.collect();
+        documented.sort_unstable();
+        assert_eq!(documented, KEYS.map(|(key, _)| key));
+    }
+}
