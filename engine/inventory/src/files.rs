@@ -185,11 +185,19 @@ pub(super) fn sorted_entry_names(directory: &Path) -> Result<Vec<String>> {
     Ok(names)
 }
 
+/// Lists a directory of variable files, without hidden files and backups.
+fn variable_file_names(directory: &Path) -> Result<Vec<String>> {
+    let mut names = sorted_entry_names(directory)?;
+    names.retain(|name| !name.starts_with('.') && !name.ends_with('~'));
+    language::unstable::pinned::record_listing(directory, names.join("/"));
+    Ok(names)
+}
+
 /// Maps each group or host name in a directory to its files: the first of `web`, `web.yml`,
 /// `web.yaml` and `web.json`, followed by any SOPS-encrypted files.
 fn files_by_name(directory: &Path, sops: &SopsVars) -> Result<IndexMap<String, Vec<PathBuf>>> {
     let mut best_by_name: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
-    let names = sorted_entry_names(directory)?;
+    let names = variable_file_names(directory)?;
     let mut consider = |name: &str, rank: usize, file: &str| {
         let entry =
             best_by_name.entry(name.to_owned()).or_insert_with(|| (rank, directory.join(file)));
@@ -198,7 +206,7 @@ fn files_by_name(directory: &Path, sops: &SopsVars) -> Result<IndexMap<String, V
         }
     };
     let mut sops_files: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
-    for file in names.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
+    for file in &names {
         if let Some(name) = sops.stem(file) {
             sops_files.entry(name.to_owned()).or_default().push(directory.join(file));
             continue;
@@ -220,9 +228,7 @@ fn visit_files(path: &Path, visit: &mut dyn FnMut(&Path) -> Result<()>) -> Resul
     if !path.is_dir() {
         return visit(path);
     }
-    for name in
-        sorted_entry_names(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~'))
-    {
+    for name in &variable_file_names(path)? {
         let child = path.join(name);
         let extension = Path::new(name)
             .extension()

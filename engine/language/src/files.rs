@@ -6,6 +6,7 @@ pub(crate) mod encrypted;
 pub mod file_cache;
 pub mod inputs;
 pub mod output;
+pub(crate) mod pinned;
 pub mod planned;
 pub mod project;
 mod read;

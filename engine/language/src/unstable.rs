@@ -11,6 +11,10 @@ pub mod offline {
     pub use crate::template::values::unreadable::{UnreadableSource, unreadable_sources_in};
 }
 
+pub mod pinned {
+    pub use crate::files::pinned::*;
+}
+
 pub mod python_literal {
     pub use crate::python_literal::parse_or_string;
 }

@@ -538,7 +538,7 @@ impl SavedPlan {
     /// Returns a message for each input file that has changed or become unreadable since the plan
     /// was saved.
     pub fn stale_inputs(&self) -> Vec<String> {
-        language::files::inputs::describe_changes(&self.inputs)
+        language::unstable::pinned::describe_changes(&self.inputs)
     }
 
     /// Returns a message for each input file in `current` that the saved plan did not read.

@@ -14,6 +14,7 @@ use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
 use language::files::{checkout, inputs};
+use language::unstable::pinned;
 use language::vault::Vault;
 use plan::Recorder;
 use plan::annotations::{Annotations, UndoSummary};
@@ -426,11 +427,11 @@ pub(super) fn confirm_with_unchanged_inputs(
 ) -> Result<bool, Vec<Diagnostic>> {
     let inputs = inputs::recorded_digests();
     // Tasks with `check_mode: false` may have changed files that the plan had read.
-    let changed_by_plan = inputs::describe_changes(&inputs);
+    let changed_by_plan = pinned::describe_changes(&inputs);
     if !super::confirm::confirm_plan(question, plan, &[])? {
         return Ok(false);
     }
-    let mut changed = inputs::describe_changes(&inputs);
+    let mut changed = pinned::describe_changes(&inputs);
     changed.retain(|change| !changed_by_plan.contains(change));
     if changed.is_empty() {
         return Ok(true);

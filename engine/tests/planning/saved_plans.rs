@@ -267,7 +267,7 @@ fn changed_inputs_are_refused_before_any_change() {
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 5
     error: the plan `plan.json` is stale: its inputs have changed
-    note: `words` has changed since the plan was saved
+    note: `words` has changed since the plan was made
     hint: plan again, and have it reviewed
     ");
     site.write("words", "one\n");

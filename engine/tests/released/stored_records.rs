@@ -168,6 +168,23 @@ fn a_saved_plan_whose_digest_omits_its_calls_is_applied() {
     assert!(project.lines("settings") == ["x"] && project.path("handled").exists(), "{output}");
 }
 
+/// It has a call for a command that `creates` skips, which would have let that command run.
+#[test]
+fn a_saved_plan_with_an_idle_command_is_applied_without_it() {
+    for (installer, code) in [("", 0), ("rm marker", 5)] {
+        let project = project_from("b45ef686/saved-plan");
+        project.write("settings", "before");
+        project.write("marker", "");
+        project.write("installer", installer);
+        assert!(project.run(0, "show plan.json").contains("+after"));
+        let output = project.run(code, "apply plan.json");
+        assert!(
+            project.lines("settings") == ["after"] && !project.path("wiped").exists(),
+            "{output}"
+        );
+    }
+}
+
 /// It lists a change in check mode, each path of a recursive change, and the removal of what a script
 /// may create. It takes a copy after that script as certain.
 #[test]

@@ -4,10 +4,10 @@ use super::ModuleLookup;
 use super::work::run_module;
 use host::Host;
 use host::overlay::creators::HostObject;
-use protocol::change::{Change, Field};
+use protocol::change::{Action, Change, Field};
 use protocol::messages::{Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
-use protocol::value::Value;
+use protocol::value::{Map, Value};
 use protocol::wire::{Inspection, Mode, Request};
 use std::time::Duration;
 
@@ -51,12 +51,17 @@ fn inspect(
     if matches!(request.mode, Mode::Check { .. }) {
         host.enter_check_mode();
     }
+    let mut read_only_result = None;
     let result = match inspection {
         Inspection::PresentChanges => {
             host.enter_check_mode();
             // A running service keeps adding files to its directories.
             host.summarise_trees();
-            run_module(find, host, &request.module, &request.args).map(|_| Outcome::new())
+            run_module(find, host, &request.module, &request.args).map(|outcome| {
+                read_only_result =
+                    crate::registry::is_read_only(&request.module).then_some(outcome.returns);
+                Outcome::new()
+            })
         }
         Inspection::FindProgram(programs) => find_program(host, programs),
         Inspection::DryRun => {
@@ -71,6 +76,7 @@ fn inspect(
     };
     let (mut changes, warnings) = (host.finish_module_run(), host.take_warnings());
     if matches!(inspection, Inspection::PresentChanges) {
+        changes.extend(read_only_result.map(result_as_change));
         changes.iter_mut().flat_map(|change| &mut change.fields).for_each(keep_only_old_value);
     }
     let response = Response { id: request.id, changes, warnings, ..Response::default() };
@@ -83,6 +89,23 @@ fn inspect(
             Response { status: Status::Unknown(reason), ..response }
         }
     }
+}
+
+/// Returns a change whose old value stands for a read-only module's result. Reading a file alters its times.
+fn result_as_change(returns: Map) -> Change {
+    fn without_times(value: &Value) -> Value {
+        match value.reveal() {
+            Value::Map(entries) => {
+                let kept = entries.iter().filter(|(key, _)| !key.to_string().ends_with("time"));
+                kept.map(|(key, value)| (key.clone(), without_times(value))).collect::<Map>().into()
+            }
+            Value::List(items) => Value::list(items.iter().map(without_times).collect::<Vec<_>>()),
+            other => other.clone(),
+        }
+    }
+    let digest =
+        formats::digest::content_hash(without_times(&returns.into()).to_string().as_bytes());
+    Change::new(Action::Update, "result", "").field("digest", digest, Value::Null)
 }
 
 /// The controller keeps these fields for all tasks and hosts, so long values become digests.

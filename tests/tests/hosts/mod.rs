@@ -20,6 +20,7 @@ mod init_scripts;
 mod installation;
 mod leavers;
 mod ledger;
+mod lost_connections;
 mod mounts;
 mod private_certificates;
 mod queries;

@@ -10,7 +10,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod controller_inputs;
+mod pause;
 mod resources;
+mod side_paths;
+mod ways;
 
 use modules::module::{Foresight, Module};
 use modules::registry::{MODULES, find};
@@ -161,7 +165,9 @@ fn every_module_is_covered_or_listed() {
     let mut covered = BTreeSet::new();
     for entry in std::fs::read_dir(contract_dir()).unwrap() {
         let file_name = entry.unwrap().file_name().into_string().unwrap();
-        let Some(group) = file_name.strip_suffix(".yaml").filter(|_| file_name != NOT_COVERED_FILE)
+        let Some(group) = file_name
+            .strip_suffix(".yaml")
+            .filter(|_| ![NOT_COVERED_FILE, side_paths::SETTINGS_FILE].contains(&&*file_name))
         else {
             continue;
         };
@@ -210,153 +216,50 @@ fn kubernetes_with_a_real_api_server() {
     check_contract("kubernetes", &json!({"all": {"hosts": {HOST: host}}}).to_string());
 }
 
-#[test]
-#[ignore = "needs test hosts"]
-fn apt() {
-    check_on_test_host("apt", &["gpg", "gpg-agent"]);
+/// Declares the two tests of each group, whose host needs these packages.
+macro_rules! groups {
+    ($($group:ident: $packages:expr,)*) => {
+        $(
+            #[test]
+            #[ignore = "needs test hosts"]
+            fn $group() {
+                check_on_test_host(stringify!($group), $packages);
+            }
+        )*
+
+        mod unreviewed {
+            use super::*;
+            $(
+                #[test]
+                #[ignore = "needs test hosts"]
+                fn $group() {
+                    side_paths::check(stringify!($group), $packages);
+                }
+            )*
+        }
+    };
 }
 
-#[test]
-#[ignore = "needs test hosts"]
-fn certificates() {
-    check_on_test_host("certificates", &[]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn commands() {
-    check_on_test_host("commands", &[]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn daemons() {
-    check_on_test_host(
-        "daemons",
-        &[
-            "network-manager",
-            "openvswitch-switch",
-            "etcd-server",
-            "zfs-fuse",
-            "libvirt-daemon-system",
-            "libvirt-daemon-driver-lxc",
-            "libvirt-clients",
-        ],
-    );
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn disks() {
-    check_on_test_host("disks", &["lvm2", "parted", "e2fsprogs"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn dnf() {
-    check_on_test_host("dnf", &["dnf", "rpm", "createrepo-c", "dnf-plugins-core"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn docker() {
-    check_on_test_host("docker", &SERVICE_PACKAGES);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn files() {
-    check_on_test_host("files", &[]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn firewalls() {
-    check_on_test_host("firewalls", &["firewalld", "ufw"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn gluster() {
-    check_on_test_host("gluster", &SERVICE_PACKAGES);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn languages() {
-    check_on_test_host("languages", &["python3-venv", "ruby", "npm", "composer"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn mariadb() {
-    check_on_test_host("mariadb", &["mariadb-server"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn pacman() {
-    check_on_test_host("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn podman() {
-    check_on_test_host("podman", &["podman", "busybox-static", "flatpak"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn postgresql() {
-    check_on_test_host("postgresql", &SERVICE_PACKAGES);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn rabbitmq() {
-    check_on_test_host("rabbitmq", &["rabbitmq-server"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn selinux() {
-    check_on_test_host("selinux", &["policycoreutils-python-utils", "selinux-policy-default"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn system() {
-    check_on_test_host("system", &[]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn tools() {
-    check_on_test_host(
-        "tools",
-        &[
-            "acl",
-            "libcap2-bin",
-            "rsync",
-            "git",
-            "subversion",
-            "make",
-            "locales",
-            "supervisor",
-            "apache2",
-            "haproxy",
-        ],
-    );
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn zookeeper() {
-    check_on_test_host("zookeeper", &["zookeeper"]);
-}
-
-#[test]
-#[ignore = "needs test hosts"]
-fn zypper() {
-    check_on_test_host("zypper", &["dnf", "rpm", "createrepo-c", "zypper"]);
+groups! {
+    apt: &["gpg", "gpg-agent"],
+    certificates: &[],
+    commands: &[],
+    daemons: &["network-manager", "openvswitch-switch", "etcd-server", "zfs-fuse", "libvirt-daemon-system", "libvirt-daemon-driver-lxc", "libvirt-clients"],
+    disks: &["lvm2", "parted", "e2fsprogs"],
+    dnf: &["dnf", "rpm", "createrepo-c", "dnf-plugins-core"],
+    docker: &SERVICE_PACKAGES,
+    files: &[],
+    firewalls: &["firewalld", "ufw"],
+    gluster: &SERVICE_PACKAGES,
+    languages: &["python3-venv", "ruby", "npm", "composer"],
+    mariadb: &["mariadb-server"],
+    pacman: &["pacman-package-manager", "makepkg", "libarchive-tools"],
+    podman: &["podman", "busybox-static", "flatpak"],
+    postgresql: &SERVICE_PACKAGES,
+    rabbitmq: &["rabbitmq-server"],
+    selinux: &["policycoreutils-python-utils", "selinux-policy-default"],
+    system: &[],
+    tools: &["acl", "libcap2-bin", "rsync", "git", "subversion", "make", "locales", "supervisor", "apache2", "haproxy"],
+    zookeeper: &["zookeeper"],
+    zypper: &["dnf", "rpm", "createrepo-c", "zypper"],
 }

@@ -20,8 +20,6 @@ pub type Inputs = BTreeMap<PathBuf, String>;
 /// Unsorted, because comparing paths would take longer than hashing a small file.
 static INPUTS: LazyLock<Mutex<HashMap<PathBuf, String>>> = LazyLock::new(Mutex::default);
 
-static PINNED: LazyLock<Mutex<HashMap<PathBuf, String>>> = LazyLock::new(Mutex::default);
-
 /// Maximum size in bytes of a file that is read into memory: a playbook, variables file, template
 /// or lookup source. Files that are only copied to hosts may be larger.
 pub const MAX_FILE_BYTES: u64 = 256 << 20;
@@ -53,48 +51,9 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Like [`read`], for code that a task runs. A plan shows only the task's arguments, so after [`pin`] the
-/// code must be what the plan has read.
-///
-/// # Errors
-/// As for [`read`], or the file has changed.
-#[doc(hidden)]
-pub fn read_code(path: &Path) -> io::Result<Vec<u8>> {
-    let bytes = read(path)?;
-    let pinned = PINNED.lock().unwrap_or_else(PoisonError::into_inner);
-    if pinned.get(path).is_some_and(|digest| *digest != digest::content_hash(&bytes)) {
-        return Err(io::Error::other(format!(
-            "`{}` has changed since the plan was made",
-            path.display()
-        )));
-    }
-    Ok(bytes)
-}
-
-/// Call this when the apply of a plan begins, for [`read_code`].
-#[doc(hidden)]
-pub fn pin() {
-    let read = INPUTS.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    *PINNED.lock().unwrap_or_else(PoisonError::into_inner) = read;
-}
-
-/// Returns a message for each of these files that has changed or become unreadable.
-#[doc(hidden)]
-pub fn describe_changes(inputs: &Inputs) -> Vec<String> {
-    let describe = |(path, digest): (&PathBuf, &String)| {
-        // A file that is only copied may not fit in memory.
-        let mut hasher = digest::ContentHasher::default();
-        match fs::File::open(path).and_then(|mut file| io::copy(&mut file, &mut hasher)) {
-            Ok(_) if hasher.hex_digest() == *digest => None,
-            Ok(_) => Some(format!("`{}` has changed since the plan was saved", path.display())),
-            Err(error) => Some(format!("`{}` cannot be read any more: {error}", path.display())),
-        }
-    };
-    inputs.iter().filter_map(describe).collect()
-}
-
 /// Records the digest of a file as an input of the plan.
 pub fn record_digest(path: &Path, digest: String) {
+    super::pinned::check_file(path, &digest);
     INPUTS.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_path_buf(), digest);
 }
 
@@ -109,4 +68,8 @@ pub fn recorded_digests() -> Inputs {
         .into_iter()
         .map(|(path, digest)| (super::checkout::relative_path(path), digest.clone()))
         .collect()
+}
+
+pub(super) fn all_digests() -> HashMap<PathBuf, String> {
+    INPUTS.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }

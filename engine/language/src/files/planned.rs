@@ -108,6 +108,16 @@ pub mod unstable {
     use super::{State, absolute_path, read_planned, write_planned};
     use std::path::Path;
 
+    /// Returns true if the plan changes a path, a directory above it, or anything below it.
+    pub fn is_changed(path: &Path) -> bool {
+        let is_at_or_below_a_change = {
+            let planned = read_planned();
+            !planned.paths.is_empty()
+                && planned.nearest_planned_state(&absolute_path(path)).is_some()
+        };
+        is_at_or_below_a_change || super::is_changed_below(path)
+    }
+
     /// Sets the mode of a file that [`super::record_file`] has recorded.
     pub fn record_mode(path: &Path, new_mode: u32) {
         if let Some(State::File { mode, .. }) = write_planned().paths.get_mut(&absolute_path(path))

@@ -25,7 +25,8 @@ pub(super) enum Impact {
     RunsProgram,
     /// They run a command, a script or an HTTP request, which declares no state.
     RunsCommand,
-    /// They remove, replace or downgrade something in a way that the plan does not show.
+    /// They remove, replace or downgrade something in a way that the plan does not show, or reach another
+    /// end state than it shows.
     Destroys,
 }
 

@@ -31,6 +31,15 @@ pub(super) fn unplanned_change(actual: &ResourceChange) -> Difference {
     (label(actual), "no change".into(), summary(actual))
 }
 
+/// Describes a file or directory on the controller that has changed during the apply.
+pub(super) fn changed_input(path: &std::path::Path) -> Difference {
+    (
+        format!("the input `{}`", path.display()),
+        "what the plan has read".into(),
+        "other content".into(),
+    )
+}
+
 /// Describes a resource that somebody else has changed.
 pub(super) fn foreign_change(resource: &ResourceChange) -> Difference {
     (

@@ -10,6 +10,7 @@ use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
 use crate::{Plan, PlannedChange, PlannedResult, PlannedTask, record};
 use language::locks::lock;
+use language::unstable::pinned;
 use protocol::change::Action;
 use protocol::model::kind::Kind;
 use std::collections::{HashMap, HashSet};
@@ -58,6 +59,8 @@ pub struct Guard {
 struct HostState {
     has_deviated: bool,
     has_foreign_change: bool,
+    /// True if somebody else has changed the result of a read-only task, and so perhaps a condition.
+    has_foreign_result: bool,
     /// True once a task has made a change that the plan only allows. It may notify handlers.
     has_used_allowance: bool,
     /// The running tasks, by step ID, that were allowed to make a change which the plan does not list.
@@ -325,14 +328,18 @@ impl Guard {
         // show all that matters, such as a command's directory or input.
         let mut unreviewed = found.clone();
         let mut differences = self.retain_unreviewed(task, host, &mut unreviewed);
-        if !differences.is_empty() {
+        let changed_inputs = pinned::changed_paths();
+        if !changed_inputs.is_empty() {
+            differences =
+                changed_inputs.iter().map(|path| difference::changed_input(path)).collect();
+        } else if !differences.is_empty() {
             found = unreviewed;
         } else if call == CallStatus::Differs {
             differences.push(difference::other_arguments());
         } else {
             return true;
         }
-        if self.use_allowance(task, host, &found.changes, call) {
+        if changed_inputs.is_empty() && self.use_allowance(task, host, &found.changes, call) {
             return true;
         }
         tracing::debug!(
@@ -347,6 +354,7 @@ impl Guard {
                 .await
                 .is_ok_and(|is_confirmed| is_confirmed)
             {
+                pinned::accept(&changed_inputs);
                 lock(&self.hosts)
                     .entry(host.to_owned())
                     .or_default()
@@ -365,6 +373,19 @@ impl Guard {
         let changes = found.changes.iter().map(|change| Vintage::Current.load_change(change));
         lock(&self.hosts).entry(host.to_owned()).or_default().has_foreign_change = true;
         self.stop_host(task, host, changes.map(|it| difference::foreign_change(&it)).collect());
+    }
+
+    /// Records that somebody else has changed the result of one of a host's read-only tasks.
+    #[doc(hidden)]
+    pub fn report_foreign_result(&self, host: &str) {
+        lock(&self.hosts).entry(host.to_owned()).or_default().has_foreign_result = true;
+    }
+
+    /// Returns true if no call on a host counts as reviewed any more, so that every change must be
+    /// submitted to `approve_call`.
+    #[doc(hidden)]
+    pub fn distrusts(&self, host: &str) -> bool {
+        self.has_stopped(host) || !pinned::changed_paths().is_empty()
     }
 
     /// Returns true if the host was stopped by `reject_foreign_changes`.
@@ -401,9 +422,12 @@ impl Guard {
             change.action == Action::Run && change.resource_kind() == Kind::Task
         };
         let real_changes = changes.iter().filter(|change| !is_failed_dry_run(change));
+        // The plan lets only the apply's own steps enable a skipped task.
+        let is_enabled_by_others =
+            state.has_foreign_result && call == CallStatus::Granted(Grant::IfReached);
         let unlisted = UnlistedChange {
             entry: self.entry_of(task, host, state, &review),
-            call,
+            call: if is_enabled_by_others { CallStatus::NotRecorded } else { call },
             impact: real_changes.clone().map(impact_of).max().unwrap_or(Impact::Converges),
             follows_unlisted_change: state.has_used_allowance,
             is_strict: self.is_strict,

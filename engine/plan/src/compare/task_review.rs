@@ -7,6 +7,7 @@ use crate::calls::TaskCalls;
 use crate::unreported::UnreportedAction;
 use crate::{PlannedChange, PlannedResult};
 use protocol::model::format1::read_text;
+use protocol::model::permit::{Mismatch, Reason, is_set_recursively};
 use protocol::model::permit::{Verdict, is_below_minimum};
 use protocol::model::planned::{Certainty, ResourceChange};
 use protocol::model::resource::ResourceId;
@@ -97,9 +98,27 @@ impl TaskReview {
                 Impact::Converges
             }
             Some(_) => Impact::Destroys,
-            None if self.is_downgrade(&Vintage::Current.load_change(change)) => Impact::Destroys,
-            None => Impact::Converges,
+            None => {
+                let change = Vintage::Current.load_change(change);
+                let is_unreviewed = self.is_downgrade(&change) || self.has_other_end_state(&change);
+                if is_unreviewed { Impact::Destroys } else { Impact::Converges }
+            }
         }
+    }
+
+    /// Returns true if a change starts from the planned state, but ends in another than the plan shows, as
+    /// after a push to the branch of a `git` task. Nothing is broken then, so this is no repair.
+    fn has_other_end_state(&self, change: &ResourceChange) -> bool {
+        let verdicts: Vec<_> = self.permit.verdicts(change).map(|(_, verdict)| verdict).collect();
+        // Undeclared permissions come from the directory and the umask, which a step may change.
+        let has_other_value = |mismatch: &Mismatch<'_>| {
+            matches!(mismatch.reason, Reason::NewValue(_))
+                && !is_set_recursively(&mismatch.actual.name)
+        };
+        !verdicts.iter().any(Verdict::is_allowed)
+            && verdicts.iter().any(|verdict| {
+                matches!(verdict, Verdict::Differs(mismatches) if mismatches.iter().any(has_other_value))
+            })
     }
 
     /// Returns true if a package gets an older version than it has, or than the plan promises.

@@ -18,6 +18,7 @@ pub(crate) mod request;
 pub(crate) mod resumed_checks;
 pub(crate) mod revert_after;
 pub(crate) mod rules;
+mod sources;
 pub(crate) mod subject;
 pub(crate) mod target;
 pub(crate) mod throttle;

@@ -61,6 +61,9 @@ impl Apply {
         let (listeners, callback_guard) = session.callback_observer();
         let listeners = listeners.map(Arc::new);
         observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
+        if guard.is_some() {
+            language::unstable::pinned::pin();
+        }
         let run = session.new_guarded_run(true, Arc::new(Observers(observers)), &callback_guard)?;
         if let Some(listeners) = &listeners {
             listeners.set_host_patterns(host_patterns(&run, &session.playbooks));
@@ -71,7 +74,6 @@ impl Apply {
             progress.list_changes();
         }
         if let Some((guard, (approval, fail_on))) = guard.as_ref().zip(approval_and_fail_on) {
-            language::files::inputs::pin();
             guard.attach_to(&run);
             run.forbid_change_classes(&fail_on);
             if approval == Approval::Unconfirmed {

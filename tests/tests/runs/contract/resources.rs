@@ -39,7 +39,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-fn kind(resource: &Value) -> Kind {
+pub(super) fn kind(resource: &Value) -> Kind {
     Kind::of(text(&resource["kind"]))
 }
 

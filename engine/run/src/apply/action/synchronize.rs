@@ -38,9 +38,12 @@ pub(crate) async fn synchronize(
     let is_local = matches!(rsync_target.connection.kind, ConnectionKind::Local);
     let sends_controller_files =
         resolve_paths(scope, &mut args, is_local) && calls::current().is_some();
-    // If the plan shows only the arguments, it has not read the source, and there is no reviewer.
-    if sends_controller_files && ctx.run.mode.is_apply() && ctx.reviewer(scope).is_some() {
-        source::add_to_call(ctx, &args)?;
+    if sends_controller_files && ctx.run.mode.is_apply() {
+        let digest = source::read(ctx, &args)?;
+        // If the plan shows only the arguments, its call has no digest, and there is no reviewer.
+        if ctx.reviewer(scope).is_some() {
+            calls::update(|call| call.set_content(digest));
+        }
     }
     let args_to_review =
         (sends_controller_files && ctx.run.mode.will_be_applied()).then(|| args.clone());
@@ -93,7 +96,8 @@ pub(crate) async fn synchronize(
     let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
     let mut result = run_module_on(ctx, scope, &rsync_target, "synchronize", args).await?;
     if let Some(args) = args_to_review.filter(|_| result.status == Status::Ok) {
-        source::add_to_call(ctx, &args)?;
+        let digest = source::read(ctx, &args)?;
+        calls::update(|call| call.set_content(digest));
     }
     // A push changes the task's own host.
     result.delegate.take_if(|_| is_push);
@@ -109,18 +113,22 @@ pub(crate) async fn synchronize(
     Ok(result)
 }
 
-/// In a plan, completes the call of a task that is skipped, but that the apply may reach.
-pub(crate) fn describe_skipped_call(
+/// In a plan that will be applied, reads the source of a task that is not simulated. Returns its digest if
+/// it is on the controller.
+pub(crate) fn read_source(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     mut args: Map,
-) -> Result<()> {
+) -> Result<Option<Value>> {
+    if !ctx.run.mode.will_be_applied() {
+        return Ok(None);
+    }
+    // The destination does not affect which files are read.
+    args.insert("dest".into(), "/".into());
+    args.retain(|_, value| value.first_unknown().is_none());
     let is_local = delegate_host(ctx, scope)?.is_none()
         || matches!(resolve_target(ctx, scope)?.connection.kind, ConnectionKind::Local);
-    if resolve_paths(scope, &mut args, is_local) && ctx.run.mode.will_be_applied() {
-        source::add_to_call(ctx, &args)?;
-    }
-    Ok(())
+    resolve_paths(scope, &mut args, is_local).then(|| source::read(ctx, &args)).transpose()
 }
 
 fn text(args: &Map, name: &str) -> Option<String> {
@@ -139,7 +147,8 @@ fn resolve_paths(scope: &HostScope, args: &mut Map, is_local: bool) -> bool {
     let name = if pull { "dest" } else { "src" };
     let Some(path) = text(args, name).filter(|_| is_local) else { return false };
     let path = controller_path(scope, &path, pull);
-    let is_source = !pull && path.starts_with('/');
+    let is_on_daemon = path.contains("::") || path.starts_with("rsync://");
+    let is_source = !pull && !is_on_daemon;
     args.insert(name.into(), Value::from(path));
     is_source
 }

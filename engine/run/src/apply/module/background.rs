@@ -67,6 +67,9 @@ pub(crate) async fn run(
     {
         return Ok(ActionResult::failed(message));
     }
+    if poll == 0.0 {
+        ctx.run.keep_in_use(target);
+    }
     let id = ctx.run.new_job_id();
     let mut job_args = Map::default();
     job_args.insert("jid".into(), id.as_str().into());

@@ -66,7 +66,7 @@ pub(crate) fn build_call(
     path: &Path,
     args: Map,
 ) -> Result<(Map, Option<CoreLibrary>)> {
-    let source = language::files::inputs::read_code(path).map_err(|e| file_read_error(path, &e))?;
+    let source = language::files::inputs::read(path).map_err(|e| file_read_error(path, &e))?;
     let style = argument_style(&source);
     let name = library::unprefixed_name(name);
     let supports_check_mode = (style == "packed"

@@ -54,6 +54,7 @@ pub(crate) fn add_if_unknown(
 /// that it shows.
 pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
     calls::show_arguments();
+    super::sources::record(ctx, scope, module, args);
     let redactors = redactors(ctx, args);
     let is_request = modules::registry::traits(module).sends_http_request;
     let without_tokens = |text: String| {

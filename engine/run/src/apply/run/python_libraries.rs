@@ -4,7 +4,7 @@
 //! that a host receives each only once, whichever modules use it.
 
 use host::processes::python::encode_cached_libraries;
-use language::files::inputs::read_code;
+use language::files::inputs;
 use language::plugins::stand_ins;
 use playbook::library;
 use remote::ContentStore;
@@ -152,7 +152,7 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
             add_python_files(
                 &adjacent_utils,
                 &Path::new(package).join("module_utils"),
-                read_code,
+                inputs::read,
                 &mut files,
             )?;
         }
@@ -196,7 +196,7 @@ fn collection_files(module: &PythonModule<'_>) -> io::Result<Vec<Files>> {
             continue;
         };
         let mut files = Files::new();
-        add_python_files(&root.join(&archive_path), &archive_path, read_code, &mut files)?;
+        add_python_files(&root.join(&archive_path), &archive_path, inputs::read, &mut files)?;
         for text in files.values() {
             pending.extend(imported_collections(&String::from_utf8_lossy(text)));
         }

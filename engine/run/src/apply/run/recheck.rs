@@ -43,6 +43,8 @@ struct State {
     machines: HashMap<String, Arc<tokio::sync::Mutex<Vec<WatchedCall>>>>,
     /// The machines that the apply may have changed since their baselines were taken.
     in_use: HashSet<String>,
+    /// The machines with a job that nobody waits for. It may change them at any time.
+    with_jobs: HashSet<String>,
     /// The play that the apply is in, and the hosts that have finished it.
     play: usize,
     finished_hosts: HashSet<String>,
@@ -113,7 +115,8 @@ impl Run {
                 state.finished_hosts.clear();
             }
             let batch: HashSet<&String> = hosts.iter().collect();
-            state.in_use.extract_if(|machine| !batch.contains(machine)).collect()
+            let State { in_use, with_jobs, .. } = &mut *state;
+            in_use.extract_if(|it| !batch.contains(it) && !with_jobs.contains(it)).collect()
         };
         join_all(left.iter().map(|machine| self.renew_baselines(baselines, machine))).await;
         for result in join_all(hosts.iter().map(|host| self.recheck(baselines, host))).await {
@@ -138,6 +141,14 @@ impl Run {
     pub(crate) async fn recheck_before_change(&self, target: &Target) -> Result<()> {
         let Some(baselines) = self.baselines_of_apply() else { return Ok(()) };
         Box::pin(self.recheck(baselines, self.machine_of(target))).await
+    }
+
+    /// Records that the apply has started a job on a machine, and does not wait for it.
+    pub(crate) fn keep_in_use(&self, target: &Target) {
+        if let Some(baselines) = self.baselines_of_apply() {
+            let machine = self.machine_of(target).to_owned();
+            lock(&baselines.0).with_jobs.insert(machine);
+        }
     }
 
     /// Returns true if a host that no longer matches the plan may be out of service.
@@ -170,6 +181,11 @@ impl Run {
                 "somebody else has changed the task's resources"
             );
             let Some(mut reviewer) = self.reviewer(&call.task, &call.host) else { continue };
+            if modules::registry::is_read_only(&call.module) {
+                // A result may change all the time, which matters only if it enables a skipped task.
+                reviewer.report_foreign_result();
+                continue;
+            }
             reviewer.hidden = call.is_hidden;
             reviewer.redactors.push(call.redactor.clone());
             if reviewer

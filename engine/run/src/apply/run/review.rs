@@ -86,7 +86,7 @@ impl Reviewer<'_> {
 
     /// Compares the call with those that the plan has for the task.
     fn call_status(&self) -> CallStatus {
-        if self.has_other_target() {
+        if self.has_other_target() || self.guard.distrusts(self.host) {
             return CallStatus::Differs;
         }
         let review = self.review();
@@ -104,7 +104,7 @@ impl Reviewer<'_> {
 
     /// Returns true if the task is bound to other calls than this one.
     pub(crate) fn is_call_unreviewed(&self) -> bool {
-        if self.review().calls().is_binding() {
+        if self.review().calls().is_binding() || self.guard.distrusts(self.host) {
             self.call_status() == CallStatus::Differs
         } else {
             self.has_other_target()
@@ -137,6 +137,11 @@ impl Reviewer<'_> {
         let found = self.to_plan_row(changes);
         self.guard.reject_foreign_changes(self.task, self.host, &found);
         found
+    }
+
+    /// Records that somebody else has changed what the task reads.
+    pub(crate) fn report_foreign_result(&self) {
+        self.guard.report_foreign_result(self.host);
     }
 
     /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
@@ -173,8 +178,7 @@ impl Reviewer<'_> {
         // An async job cannot ask the controller about the changes that an excerpt leaves out.
         let subject = loop_subject.filter(|_| request.module != ASYNC_WRAPPER_MODULE);
         // The agent cannot compare arguments, so it must ask about a call whose arguments differ.
-        // It must also ask on a host that has been stopped since the task was prepared.
-        let permit = if self.is_call_unreviewed() || self.guard.has_stopped(self.host) {
+        let permit = if self.is_call_unreviewed() {
             TaskPermit::default()
         } else {
             review.permit().excerpt(subject)

@@ -111,9 +111,9 @@ impl TaskContext<'_> {
         }
         // Without its source, the call matches none of the apply, which is then refused.
         if module == "synchronize"
-            && let Err(error) = synchronize::describe_skipped_call(self, scope, args.clone())
+            && let Ok(Some(digest)) = synchronize::read_source(self, scope, args.clone())
         {
-            tracing::debug!(task = %self.task.place, kind = ?error.kind, "the source of a skipped task cannot be read");
+            calls::update(|call| call.set_content(digest));
         }
         if content::may_send_content(module)
             && let Ok(content::ModuleCall::Ready { args, display, .. }) =

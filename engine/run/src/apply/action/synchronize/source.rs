@@ -3,10 +3,11 @@
 //! rsync reads them itself, and its changes show only names. Only rsync knows which files its filters
 //! select, so it is asked for their list.
 
-use crate::apply::context::{TaskContext, calls};
+use crate::apply::context::TaskContext;
 use formats::digest::ContentHasher;
 use language::diagnostic::{Diagnostic, Result};
-use language::files::planned;
+use language::files::planned::unstable::is_changed;
+use language::unstable::pinned;
 use protocol::value::{Map, Value};
 use std::ffi::OsString;
 use std::io::Write;
@@ -14,18 +15,13 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Adds the digest of the source to the current call, and records its files as inputs. `args` has the
-/// absolute path of a source on the controller.
-pub(super) fn add_to_call(ctx: &TaskContext<'_>, args: &Map) -> Result<()> {
+/// Records the source's files as inputs, and returns their digest. `args` has the resolved path of a source
+/// on the controller.
+pub(super) fn read(ctx: &TaskContext<'_>, args: &Map) -> Result<Value> {
     let source = args.get("src").map(|path| path.reveal().to_string()).unwrap_or_default();
-    let digest = if planned::is_changed_below(Path::new(&source)) {
-        Value::unknown("content")
-    } else {
-        // The task itself reports invalid arguments, a missing source and a missing rsync.
-        list(args).map_or(Ok(Value::Null), |listing| digest(ctx, &source, &listing))?
-    };
-    calls::update(|call| call.set_content(digest));
-    Ok(())
+    // The task itself reports invalid arguments, a missing source and a missing rsync.
+    let digest = list(args).map_or(Ok(Value::Null), |listing| digest(ctx, &source, &listing))?;
+    Ok(if is_changed(Path::new(&source)) { Value::unknown("content") } else { digest })
 }
 
 fn list(args: &Map) -> Option<String> {
@@ -57,8 +53,13 @@ fn digest(ctx: &TaskContext<'_>, source: &str, listing: &str) -> Result<Value> {
     for (mode, name) in entries {
         let _ = writeln!(hasher, "{mode} {name}");
     }
-    for name in files {
-        let _ = writeln!(hasher, "{}", ctx.run.remotes.contents().store_file(&root.join(name))?);
+    let names = hasher.hex_digest();
+    pinned::record_listing(Path::new(source), names.clone());
+    let mut hasher = ContentHasher::default();
+    let _ = writeln!(hasher, "{names}");
+    // A file that the plan writes is no input.
+    for path in files.iter().map(|name| root.join(name)).filter(|path| !is_changed(path)) {
+        let _ = writeln!(hasher, "{}", ctx.run.remotes.contents().store_file(&path)?);
     }
     Ok(hasher.hex_digest().into())
 }

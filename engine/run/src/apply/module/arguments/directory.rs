@@ -45,6 +45,8 @@ pub(super) fn listing(
         listing: ListingBuilder::default(),
     };
     walk.add_directory(directory, prefix)?;
+    // The files' digests are inputs already, so this need only reveal an added file.
+    language::unstable::pinned::record_listing(directory, format!("{:?}", walk.listing.size()));
     Ok(walk.listing.finish())
 }
 

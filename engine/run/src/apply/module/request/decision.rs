@@ -70,6 +70,15 @@ enum ChangeClaim {
 }
 
 impl<'a> ModuleCall<'a> {
+    /// Returns true if a read-only task's result may change in the apply, which may then run a task that
+    /// the plan has skipped because of it. Tasks that wait or send a request are not repeated for that.
+    fn may_enable_skipped_task(&self) -> bool {
+        let ModuleCall { ctx, traits, .. } = *self;
+        ctx.task.register.is_some()
+            && !(traits.not_journalled || traits.not_reviewed || traits.sends_http_request)
+            && !traits.gathers_standard_facts
+    }
+
     /// Evaluates the task's keywords for this call. The order matters in a plan: each render may
     /// restrict what the plan executes for the task.
     pub(super) fn decide(
@@ -114,7 +123,7 @@ impl<'a> ModuleCall<'a> {
             reports_present_changes: ctx.run.options.baselines.is_some()
                 && matches!(mode, Mode::Plan { .. })
                 && !is_only_checked
-                && !modules::registry::is_read_only(module)
+                && (!modules::registry::is_read_only(module) || self.may_enable_skipped_task())
                 && !traits.returns_temporary_path,
             placeholder_cause: placeholder_cause.map(|cause| cause.reveal().to_string()),
             is_only_checked,
