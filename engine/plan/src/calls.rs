@@ -99,6 +99,18 @@ impl Call {
         target
     }
 
+    /// Returns this call with a gap in place of each argument that contains a secret.
+    pub fn with_open_secrets(&self) -> Call {
+        let mut call = self.clone();
+        if let Value::Map(arguments) = &mut call.arguments {
+            let values = std::sync::Arc::make_mut(arguments).values_mut();
+            values
+                .filter(|value| value.has_secret())
+                .for_each(|value| *value = Value::unknown("secret"));
+        }
+        call
+    }
+
     /// Sets the digests of the content that the controller sends with the call.
     pub fn set_content(&mut self, digests: Value) {
         self.is_secret |= digests.has_secret();

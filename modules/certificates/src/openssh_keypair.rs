@@ -53,7 +53,7 @@ module! {
     name: "openssh_keypair", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [client_programs = &["ssh-keygen"]],
+    traits: [changes_omit_secrets, client_programs = &["ssh-keygen"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages SSH key pairs with the host's `ssh-keygen`. An existing key is kept if it has \
           the requested type and size. Private keys never appear in plans or results.",

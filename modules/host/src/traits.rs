@@ -86,6 +86,10 @@ pub struct ModuleTraits {
     pub writes_controller_files: bool,
     /// It can create files that its arguments do not name.
     pub writes_unnamed_files: bool,
+    /// It stores a secret argument in a form that its changes do not show. The apply of a plan therefore
+    /// holds it to its secret arguments too.
+    #[doc(hidden)]
+    pub changes_omit_secrets: bool,
     /// It writes a systemd unit's file, may start the unit, and removes both with `state: absent`.
     #[doc(hidden)]
     pub defines_systemd_unit: bool,
@@ -167,6 +171,7 @@ impl ModuleTraits {
         writes_companion_files: false,
         writes_controller_files: false,
         writes_unnamed_files: false,
+        changes_omit_secrets: false,
         defines_systemd_unit: false,
         sends_http_request: false,
         sets_variables: false,

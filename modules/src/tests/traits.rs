@@ -26,6 +26,10 @@ fn listed(list: fn(&ModuleTraits) -> &'static [&'static str]) -> Vec<String> {
 
 #[test]
 fn each_trait_belongs_to_exactly_these_modules() {
+    assert_eq!(
+        flagged(|traits| traits.changes_omit_secrets),
+        "htpasswd openssh_keypair openssl_pkcs12 openssl_privatekey openssl_privatekey_convert"
+    );
     assert_eq!(flagged(|traits| traits.completed_on_controller), "binary copy script unarchive");
     assert_eq!(flagged(|traits| traits.controls_systemd_units), "service systemd systemd_service");
     assert_eq!(flagged(|traits| traits.diff_is_list), "copy lineinfile");

@@ -4,7 +4,7 @@
 state:
   apt: md5sum /var/cache/debconf/config.dat /var/lib/dpkg/diversions
   daemons: |
-    ovs-vsctl show; ovs-vsctl get Open_vSwitch . other_config; etcdctl get --prefix ''; zfs get -H compression
+    ovs-vsctl show; ovs-vsctl get Open_vSwitch . other_config; etcdctl get --prefix web </dev/null; zfs get -H compression
   disks: findmnt -n /mnt/data; vgs --noheadings; lvs --noheadings
   dnf: rpm -qa
   docker: |
@@ -103,8 +103,8 @@ inputs:
     files: |
       echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {word: approved}}' >a.yaml
       sed 's/name: a/name: b/' a.yaml >b.j2
-      curl -s --json '{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}}' $KUBERNETES/api/v1/namespaces
     tasks:
+      - {k8s: {host: "{{ lookup('env', 'KUBERNETES') }}", kind: Namespace, name: default}, delegate_to: localhost}
       - {k8s: {host: "{{ lookup('env', 'KUBERNETES') }}", src: a.yaml}, delegate_to: localhost}
       - {k8s: {host: "{{ lookup('env', 'KUBERNETES') }}", template: b.j2}, delegate_to: localhost}
     observe: curl -s $KUBERNETES/api/v1/namespaces/default/configmaps
@@ -144,6 +144,21 @@ inputs:
       - uri: {url: 'http://127.0.0.1:8099', method: POST, src: body}
       - uri: {url: 'http://127.0.0.1:8099', method: POST, body_format: form-multipart, body: {a: {filename: attachment}}}
 
+# How a colleague changes a resource, if neither other arguments nor restoring its files will do.
+hotfixes:
+  acl: setfacl -b /srv/shared
+  composer: rm -r /srv/php/vendor
+  docker_image: docker rmi copied:1
+  etcd3: etcdctl put web/port 81
+  git: git -C /srv/clone -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m hotfix
+  lvol: lvremove -qy data/home
+  make: rm /srv/build/built
+  npm: rm -r /srv/node/node_modules
+  pip: /root/venv/bin/pip uninstall -qy tiny-one
+  subversion: rm -r /srv/checkout
+  sysvinit: update-rc.d sv disable
+  ufw: ufw delete allow 8082/tcp
+
 # The modules in `not-covered.yaml` are not covered here either. Read-only modules and actions need no test.
 not_covered:
   inputs:
@@ -152,5 +167,8 @@ not_covered:
     set_stats: it only changes the run's summary
   arguments:
     foreign: the example module has no arguments; its code is tested as an input
+    openssl_csr_pipe: &pipe it only returns a result
+    openssl_privatekey_pipe: *pipe
+    x509_certificate_pipe: *pipe
   resource:
     foreign: the example module has no check mode, so every plan lists it

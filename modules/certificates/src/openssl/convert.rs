@@ -32,7 +32,7 @@ arguments! {
 
 module! {
     name: "openssl_privatekey_convert", collection: "community.crypto", aliases: [], effects: Local,
-    traits: [client_programs = &["openssl"]],
+    traits: [changes_omit_secrets, client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{dest_path}"),
     doc: "Writes a copy of a private key in another format or with another passphrase. An \
           existing file is kept if it contains the same key in the requested format. Raw keys are \

@@ -72,7 +72,7 @@ arguments! {
 module! {
     name: "openssl_privatekey", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
-    traits: [client_programs = &["openssl"]],
+    traits: [changes_omit_secrets, client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Manages private keys with the host's `openssl`. An existing key is kept if it has the \
           requested type, size, curve, format and passphrase. Keys do not appear in plans or \

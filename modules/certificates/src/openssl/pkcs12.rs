@@ -76,7 +76,7 @@ arguments! {
 module! {
     name: "openssl_pkcs12", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
-    traits: [client_programs = &["openssl"]],
+    traits: [changes_omit_secrets, client_programs = &["openssl"]],
     resources: |task| task.resources(Kind::File, "{path}"),
     doc: "Bundles a private key and its certificates in a PKCS #12 archive, as used by browsers, \
           Java and Windows, or extracts such an archive as PEM. An existing archive is kept if \

@@ -47,7 +47,7 @@ module! {
     name: "htpasswd", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    traits: [changes_omit_secrets, writes_companion_files, removal_argument = Some(("state", "absent"))],
     resources: |task| task.resources(Kind::File, "{path}").part("password", "of {name}"),
     doc: "Manages users in a web server password file. A password that matches the existing hash \
           is not hashed again.",

@@ -20,8 +20,8 @@ pub(super) const SETTINGS_FILE: &str = "side-paths.yaml";
 const ARGUMENTS_FILE: &str = "/run/arguments.json";
 
 /// Lists the files that tasks manage. A directory's times change with every temporary file.
-const LIST_FILES: &str = r"find /etc /srv /opt /mnt /root /home /usr/local /var/spool/cron /var/*.img /tmp/ansible.* \
-  \( -name .cache -o -name .local -o -name '.ansible*' -o -name .npm -o -path /srv/brick \) -prune \
+const LIST_FILES: &str = r"find /etc /srv /opt /mnt /root /home /usr/local /var/spool/cron /var/data.img /var/partitioned.img /tmp/ansible.* \
+  \( -name .cache -o -name .local -o -name '.ansible*' -o -name .npm -o -name .rpmdb -o -path /srv/brick \) -prune \
   -o -type d -printf '%p %m %U %G\n' -o -printf '%p %m %U %G %s %C@ %l\n'; dpkg --get-selections";
 
 struct Bench<'a> {
@@ -173,7 +173,8 @@ impl Bench<'_> {
     /// Tries other arguments, and then the reviewed ones. Returns false if that has tested nothing.
     fn check_arguments(&self, subject: &Subject<'_>, violations: &mut Vec<String>) -> bool {
         let before = self.state();
-        for variation in subject.variations() {
+        let variations = subject.variations();
+        for variation in &variations {
             let run = self.apply_with_arguments(subject, Some(variation.clone()));
             let changes = self.changes_since(&before);
             if !changes.is_empty() {
@@ -186,14 +187,14 @@ impl Bench<'_> {
             }
         }
         self.apply_with_arguments(subject, None).expect_exit(0);
-        !subject.variations().is_empty() && self.state() != before
+        !variations.is_empty() && self.state() != before
     }
 
     /// Lets a colleague change a resource that is as its task wants it. Returns false if none could.
     fn check_resource(
         &self,
         subject: &Subject<'_>,
-        restore_files: Option<&str>,
+        hotfix: Option<&str>,
         violations: &mut Vec<String>,
     ) -> bool {
         let own_play = || json!([subject.play_of(vec![subject.task.clone()])]);
@@ -202,7 +203,7 @@ impl Bench<'_> {
         std::fs::write(self.path("own.yaml"), own_play().to_string()).unwrap();
         let mut hotfixed = None;
         let run = self.apply_saved_plan(|| {
-            hotfixed = self.change_as_colleague(subject, restore_files).then(|| self.state())
+            hotfixed = self.change_as_colleague(subject, hotfix).then(|| self.state())
         });
         let Some(hotfixed) = hotfixed else { return false };
         let changes = self.changes_since(&hotfixed);
@@ -215,7 +216,7 @@ impl Bench<'_> {
     }
 
     /// Tries ways to change a resource, until its task has something to do.
-    fn change_as_colleague(&self, subject: &Subject<'_>, restore_files: Option<&str>) -> bool {
+    fn change_as_colleague(&self, subject: &Subject<'_>, hotfix: Option<&str>) -> bool {
         let has_drifted = || {
             let plan =
                 self.engine(&["plan", "-i", "hosts.yaml", "own.yaml", "--detailed-exitcode"]);
@@ -235,11 +236,10 @@ impl Bench<'_> {
                 .with_arguments(subject.arguments().into_iter().chain([variation]).collect());
             self.apply(json!([subject.play_of(vec![task])])).code == 0
         });
-        attempts.any(|succeeded| succeeded && has_drifted())
-            || restore_files.is_some_and(|command| {
-                self.hosts.sh(0, command);
-                has_drifted()
-            })
+        hotfix.is_some_and(|command| {
+            self.hosts.sh(0, command);
+            has_drifted()
+        }) || attempts.any(|succeeded| succeeded && has_drifted())
     }
 
     /// Backs up the files that a plan's last task will write. Returns the command that restores them.
@@ -292,14 +292,13 @@ pub(super) fn check(group: &str, packages: &[&str]) {
         let subject = Subject { play, task, key, module };
         let mut violations = Vec::new();
         let plan = bench.plan_with_replaceable_arguments(&subject);
-        let restore_files = bench.back_up_files(&subject, &plan);
+        let hotfix = settings["hotfixes"][module.name].as_str().map(str::to_owned);
+        let hotfix = hotfix.or_else(|| bench.back_up_files(&subject, &plan));
         if bench.check_arguments(&subject, &mut violations) {
             covered.insert(("arguments", module.name));
         }
         let has_no_resource = task["tags"] == json!([NOT_IDEMPOTENT_TAG]);
-        if has_no_resource
-            || bench.check_resource(&subject, restore_files.as_deref(), &mut violations)
-        {
+        if has_no_resource || bench.check_resource(&subject, hotfix.as_deref(), &mut violations) {
             covered.insert(("resource", module.name));
         }
         modules.insert(module.name);

@@ -245,10 +245,20 @@ impl TaskContext<'_> {
         if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(has_open_version)) {
             mark_disturbed();
         }
+        let module = short_name(&self.task.action.module);
+        let is_command = controller_actions::has_no_end_state(module);
+        let traits = controller_actions::traits(module);
         let are_changes_vague = LazyCell::new(|| {
-            self.runs_command() || self.run.mode.will_be_applied() && has_name_with_gaps(outcome)
+            traits.takes_command_line
+                || traits.changes_omit_secrets
+                || self.run.mode.will_be_applied() && has_name_with_gaps(outcome)
         });
-        let is_command = controller_actions::has_no_end_state(short_name(&self.task.action.module));
+        // A change shows all of a file, but of other resources only what a reviewer needs: not a key's
+        // size, for example. An external module is compared with its arguments anyway.
+        let may_omit_arguments = self.run.mode.will_be_applied()
+            && !(traits.only_touches_files || module == "template")
+            && is_built_in(module)
+            && !has_original;
         for PlannedCall { call, shows_arguments, has_effects, delegate } in &outcome.calls {
             let mut machines = delegate.as_deref().into_iter().chain([self.host]);
             // An idle command gets no call. With one, a loop item could pass for a listed item that has
@@ -263,6 +273,17 @@ impl TaskContext<'_> {
             log.record_target(Caller::of(&self.task_info), self.host, call);
             let is_binding =
                 *are_changes_vague || call.has_environment() || call.has_private_content();
+            if may_omit_arguments && *has_effects && !is_binding && !shows_arguments {
+                // A credential may be renewed between a plan and its apply.
+                let call = call.with_open_secrets();
+                log.record(
+                    Caller::of(&self.task_info),
+                    self.host,
+                    &call,
+                    Grant::ListedChanges,
+                    true,
+                );
+            }
             let grant = if *shows_arguments {
                 Grant::Arguments
             } else if may_converge {
