@@ -82,7 +82,7 @@ fn a_handler_survives_a_failing_task() {
 fn a_handler_survives_a_killed_run() {
     let directory = site();
     let directory = directory.path();
-    let args = ["apply", "-e", "words=one", "-e", "then='sleep 60'"];
+    let args = ["apply", "-e", "words=one", "-e", "then='sleep 3'"];
     let mut run_to_kill =
         engine(directory, &args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     for _ in 0..600 {

@@ -243,6 +243,8 @@ fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     assert_eq!(output.status.code(), Some(130));
     assert!(String::from_utf8_lossy(&output.stderr).contains("`--resume` continues"), "{output:?}");
 
+    // A command outlives a killed controller, and is not repeated.
+    site.write("site.yaml", SLOW_PLAYBOOK);
     std::fs::remove_file(site.path("out/waits")).unwrap();
     let mut run = site.command(&["apply", "--yes", "--resume"]).spawn().unwrap();
     while !site.path("out/waits").exists() {
@@ -250,7 +252,6 @@ fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     }
     run.kill().unwrap();
     run.wait().unwrap();
-    site.write("site.yaml", &SLOW_PLAYBOOK.replace("sleep 2", "true"));
     site.engine(0, &["apply", "--yes", "--resume"]);
     assert_eq!(site.read("out/log"), "first\nwaited\n");
     let history = site.engine(0, &["history"]);
@@ -330,7 +331,7 @@ fn handlers_run_once_if_interrupted_among_them() {
 
 #[test]
 fn handlers_that_were_flushed_before_the_run_was_killed_do_not_run_again() {
-    let after = "    - meta: flush_handlers\n    - shell: test -e {{ playbook_dir }}/open || { touch {{ out }}.begun; sleep 30; }\n  handlers:";
+    let after = "    - meta: flush_handlers\n    - shell: test -e {{ playbook_dir }}/open || { touch {{ out }}.begun; sleep 3; }\n  handlers:";
     let site = Site::new(
         &HANDLERS_PLAYBOOK
             .replace("  handlers:", after)

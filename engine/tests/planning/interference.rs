@@ -42,6 +42,37 @@ fn an_unknown_section_of_a_template_is_an_input() {
 }
 
 #[test]
+fn the_files_that_an_unknown_section_reads_are_inputs() {
+    for read in [r#"{% include "part" %}"#, r#"{{ lookup("file", "part") }}"#] {
+        let setup = format!("touch part; echo '{{% if probe.stdout %}}{read}{{% endif %}}' >a.j2");
+        check(&setup, "- template: {src: a.j2, dest: ./out}", "echo unreviewed >part", "out");
+    }
+}
+
+#[test]
+#[ignore = "needs rsync"]
+fn a_checkout_that_the_plan_updates_can_be_synchronized() {
+    let project = Project::with_tasks(
+        "
+    - git: {repo: '{{ playbook_dir }}/origin', dest: '{{ playbook_dir }}/tree', version: main}
+    - synchronize: {src: tree/, dest: '{{ playbook_dir }}/out'}",
+    );
+    let setup = "commit() { echo $1 >origin/a; git -C origin add a; git -C origin -c user.name=a -c user.email=a commit -qm $1; }
+        git init -qb main origin; commit old; git clone -q origin tree; commit new";
+    let mut shell = std::process::Command::new("sh");
+    assert!(shell.args(["-ec", setup]).current_dir(project.path("")).status().unwrap().success());
+    project.run(0, "plan -i localhost, -c local site.yaml --out plan.json");
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("out/a"), ["new"]);
+}
+
+#[test]
+fn the_files_that_a_partly_unknown_name_may_select_are_inputs() {
+    let tasks = "- copy: {src: 'app-{{ probe.stdout }}.conf', dest: ./out}";
+    check("mkdir files; touch files/app-1.conf", tasks, "echo unreviewed >files/app-1.conf", "out");
+}
+
+#[test]
 fn an_added_variable_file_is_an_input() {
     let setup = "mkdir -p group_vars/all; echo 'word: a' >group_vars/all/a.yaml";
     let tasks = "- copy: {content: '{{ probe.stdout ~ word }}', dest: ./out}";
@@ -58,7 +89,9 @@ fn the_source_of_synchronize_is_an_input() {
     for tasks in [sync, &unknown_destination, &after_a_write] {
         check(setup, tasks, "echo unreviewed >tree/a", "host/out1/a");
     }
-    check(setup, &unknown_destination, "echo unreviewed >tree/added", "host/out1/a");
+    for tasks in [&unknown_destination, &after_a_write] {
+        check(setup, tasks, "echo unreviewed >tree/added", "host/out1/a");
+    }
 }
 
 #[test]

@@ -28,7 +28,8 @@ fn listed(list: fn(&ModuleTraits) -> &'static [&'static str]) -> Vec<String> {
 fn each_trait_belongs_to_exactly_these_modules() {
     assert_eq!(
         flagged(|traits| traits.changes_omit_secrets),
-        "htpasswd openssh_keypair openssl_pkcs12 openssl_privatekey openssl_privatekey_convert"
+        "htpasswd mongodb_user openssh_keypair openssl_pkcs12 openssl_privatekey \
+         openssl_privatekey_convert rabbitmq_user"
     );
     assert_eq!(flagged(|traits| traits.completed_on_controller), "binary copy script unarchive");
     assert_eq!(flagged(|traits| traits.controls_systemd_units), "service systemd systemd_service");

@@ -5,7 +5,7 @@
 //! have unknown sections.
 
 use super::inputs;
-use super::planned::unstable::is_changed;
+use super::planned::unstable::{freeze_is_changed, is_changed};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -14,11 +14,14 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 struct State {
     /// The digests of each directory's listings. Tasks may select different files of one directory.
     listings: HashMap<PathBuf, HashSet<String>>,
+    /// The directories whose listings leave out what the plan writes.
+    partly_listed: HashSet<PathBuf>,
     pinned: Option<Pinned>,
     changed: BTreeSet<PathBuf>,
 }
 
 struct Pinned {
+    is_written: Box<dyn Fn(&Path) -> bool + Send>,
     files: HashMap<PathBuf, String>,
     listings: HashMap<PathBuf, HashSet<String>>,
 }
@@ -31,11 +34,11 @@ fn state() -> MutexGuard<'static, State> {
 /// Call this between a plan and its apply. What the plan itself changes on the controller is not pinned.
 pub fn pin() {
     let mut files = inputs::all_digests();
-    let mut listings = state().listings.clone();
-    files.retain(|path, _| !is_changed(path));
-    listings.retain(|path, _| !is_changed(path));
-    let mut state = state();
-    state.pinned = Some(Pinned { files, listings });
+    let (is_written, mut state) = (Box::new(freeze_is_changed()), state());
+    let mut listings = state.listings.clone();
+    files.retain(|path, _| !is_written(path));
+    listings.retain(|path, _| state.partly_listed.contains(path) || !is_written(path));
+    state.pinned = Some(Pinned { is_written, files, listings });
     state.changed.clear();
 }
 
@@ -55,6 +58,17 @@ pub fn record_listing(directory: &Path, digest: String) {
         state.changed.insert(directory.to_owned());
     }
     state.listings.entry(directory.to_owned()).or_default().insert(digest);
+}
+
+/// Like `record_listing`, for a listing without the paths for which `is_written` is true.
+pub fn record_unwritten_listing(directory: &Path, digest: String) {
+    state().partly_listed.insert(directory.to_owned());
+    record_listing(directory, digest);
+}
+
+/// Returns true if the plan changes a path on the controller. The answer stays the same in its apply.
+pub fn is_written(path: &Path) -> bool {
+    is_changed(path) || state().pinned.as_ref().is_some_and(|pinned| (pinned.is_written)(path))
 }
 
 /// Returns the paths that the apply has read, and that differ from the plan's.

@@ -19,6 +19,8 @@ struct PlannedChanges {
     paths: BTreeMap<PathBuf, State>,
     /// Tasks that ran, or would run, and may create files.
     creators: Vec<PossibleCreator>,
+    /// Their files are still read as they are now, but are no fixed inputs of the apply.
+    rewritten_trees: Vec<PathBuf>,
 }
 
 /// Produces the content of a planned file on demand.
@@ -56,8 +58,11 @@ pub enum PathLookup {
     Open(String),
 }
 
-static PLANNED: RwLock<PlannedChanges> =
-    RwLock::new(PlannedChanges { paths: BTreeMap::new(), creators: Vec::new() });
+static PLANNED: RwLock<PlannedChanges> = RwLock::new(PlannedChanges {
+    paths: BTreeMap::new(),
+    creators: Vec::new(),
+    rewritten_trees: Vec::new(),
+});
 
 // A poisoned lock is safe to use, because every change is a single insertion.
 fn read_planned() -> RwLockReadGuard<'static, PlannedChanges> {
@@ -108,14 +113,29 @@ pub mod unstable {
     use super::{State, absolute_path, read_planned, write_planned};
     use std::path::Path;
 
+    /// Records that a task rewrites unknown files below a directory, as a checkout does.
+    pub fn record_rewritten_tree(path: &Path) {
+        write_planned().rewritten_trees.push(absolute_path(path));
+    }
+
     /// Returns true if the plan changes a path, a directory above it, or anything below it.
     pub fn is_changed(path: &Path) -> bool {
-        let is_at_or_below_a_change = {
-            let planned = read_planned();
-            !planned.paths.is_empty()
-                && planned.nearest_planned_state(&absolute_path(path)).is_some()
+        read_planned().is_changed(path)
+    }
+
+    /// Returns a function that answers like `is_changed` does now.
+    pub(crate) fn freeze_is_changed() -> impl Fn(&Path) -> bool + Send + use<> {
+        let planned = read_planned();
+        let without_content = |(path, state): (&std::path::PathBuf, &State)| match state {
+            State::Directory => (path.clone(), State::Directory),
+            _ => (path.clone(), State::Unknown(String::new())),
         };
-        is_at_or_below_a_change || super::is_changed_below(path)
+        let frozen = super::PlannedChanges {
+            paths: planned.paths.iter().map(without_content).collect(),
+            rewritten_trees: planned.rewritten_trees.clone(),
+            creators: Vec::new(),
+        };
+        move |path| frozen.is_changed(path)
     }
 
     /// Sets the mode of a file that [`super::record_file`] has recorded.
@@ -292,6 +312,20 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
 }
 
 impl PlannedChanges {
+    fn is_changed(&self, path: &Path) -> bool {
+        if self.paths.is_empty() && self.rewritten_trees.is_empty() {
+            return false;
+        }
+        let path = absolute_path(path);
+        let next = self.paths.range(path.clone()..).next();
+        self.nearest_planned_state(&path).is_some()
+            || next.is_some_and(|(changed, _)| changed.starts_with(&path))
+            || self
+                .rewritten_trees
+                .iter()
+                .any(|tree| path.starts_with(tree) || tree.starts_with(&path))
+    }
+
     /// Returns the planned state of a path, or of its nearest ancestor whose state is not
     /// `Directory`. The flag is true if the state is the path's own.
     fn nearest_planned_state(&self, path: &Path) -> Option<(bool, &State)> {

@@ -258,6 +258,7 @@ async fn stop_kills_running_programs() {
     let _answer = agent.send_request(request(1)).await.unwrap();
     fake.receive().await;
     let fake_exit = async {
+        assert!(matches!(fake.receive().await, ToAgent::Abort));
         assert_eq!(fake.stdin.read(&mut [0]).await.unwrap(), 0, "the input ends without `Stop`");
         drop(fake);
     };
@@ -268,5 +269,6 @@ async fn stop_kills_running_programs() {
 async fn dropped_agent_receives_end_of_input() {
     let (agent, mut fake) = connect_to_fake(ContentStore::default(), 0).await;
     drop(agent);
+    assert!(matches!(fake.receive().await, ToAgent::Abort));
     assert_eq!(fake.stdin.read(&mut [0]).await.unwrap(), 0);
 }

@@ -12,7 +12,7 @@ pub(crate) mod python;
 pub(crate) mod raw;
 pub(crate) mod reboot;
 pub(crate) mod recording;
-pub(crate) mod synchronize;
+mod synchronize;
 mod variables;
 
 pub(crate) use variables::{add_host, facts, include_vars, set_stats};

@@ -20,6 +20,7 @@ pub(crate) mod revert_after;
 pub(crate) mod rules;
 mod sources;
 pub(crate) mod subject;
+pub(crate) mod synchronized_files;
 pub(crate) mod target;
 pub(crate) mod throttle;
 

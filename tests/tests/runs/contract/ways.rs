@@ -52,7 +52,7 @@ impl<'a> Site<'a> {
         let connection = if bus.is_some() { "bus" } else { "local" };
         site.write(
             "hosts",
-            &format!("first ansible_connection=local\nweb ansible_connection={connection}\n"),
+            &format!("first ansible_connection=local\ndeployer ansible_connection=local\nweb ansible_connection={connection}\n"),
         );
         site.write("site.yaml", &site.playbook().to_string());
         for name in ["ready", "web/installer", "web/marker", "first/installer", "first/marker"] {
@@ -96,7 +96,7 @@ impl<'a> Site<'a> {
                 return json!([play]);
             }
             Way::Delegated => {
-                hosts = "first";
+                hosts = "deployer";
                 tasks
                     .iter_mut()
                     .chain([&mut handler])

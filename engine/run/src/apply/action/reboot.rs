@@ -146,7 +146,7 @@ pub(crate) async fn reboot(
             None,
         ));
     }
-    ctx.run.recheck_before_change(&target).await?;
+    ctx.run.recheck_before_change(ctx.host, &target).await?;
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }

@@ -1,23 +1,19 @@
 //! `synchronize`: runs rsync on the controller, or on the delegate, and connects it to the task's
 //! host.
 
-mod source;
-
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::run_module_on;
+use crate::apply::module::synchronized_files::{self, resolve_paths, text};
 use crate::apply::module::target::{controller_target, delegate_host, resolve_target};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::{ConnectionOptions, Target};
 use crate::vars::HostScope;
 use language::diagnostic::Result;
-use language::template::Scope;
 use plan::event::Status;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::model::kind::Kind;
-use protocol::unstable::expand_home;
 use protocol::value::{Map, Value};
-use std::path::Path;
 use transport::{Become, ConnectionKind, remote_shell_command};
 
 /// Adds the connection details of the task's host to the arguments, and runs the module on the
@@ -39,7 +35,7 @@ pub(crate) async fn synchronize(
     let sends_controller_files =
         resolve_paths(scope, &mut args, is_local) && calls::current().is_some();
     if sends_controller_files && ctx.run.mode.is_apply() {
-        let digest = source::read(ctx, &args)?;
+        let digest = synchronized_files::read(ctx, &args)?;
         // If the plan shows only the arguments, its call has no digest, and there is no reviewer.
         if ctx.reviewer(scope).is_some() {
             calls::update(|call| call.set_content(digest));
@@ -96,7 +92,7 @@ pub(crate) async fn synchronize(
     let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
     let mut result = run_module_on(ctx, scope, &rsync_target, "synchronize", args).await?;
     if let Some(args) = args_to_review.filter(|_| result.status == Status::Ok) {
-        let digest = source::read(ctx, &args)?;
+        let digest = synchronized_files::read(ctx, &args)?;
         calls::update(|call| call.set_content(digest));
     }
     // A push changes the task's own host.
@@ -111,46 +107,6 @@ pub(crate) async fn synchronize(
         mark_destination_unknown(ctx, &receiver, &dest, &result).await?;
     }
     Ok(result)
-}
-
-/// In a plan that will be applied, reads the source of a task that is not simulated. Returns its digest if
-/// it is on the controller.
-pub(crate) fn read_source(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    mut args: Map,
-) -> Result<Option<Value>> {
-    if !ctx.run.mode.will_be_applied() {
-        return Ok(None);
-    }
-    // The destination does not affect which files are read.
-    args.insert("dest".into(), "/".into());
-    args.retain(|_, value| value.first_unknown().is_none());
-    let is_local = delegate_host(ctx, scope)?.is_none()
-        || matches!(resolve_target(ctx, scope)?.connection.kind, ConnectionKind::Local);
-    resolve_paths(scope, &mut args, is_local).then(|| source::read(ctx, &args)).transpose()
-}
-
-fn text(args: &Map, name: &str) -> Option<String> {
-    args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string())
-}
-
-/// Strips quotes around the paths, and makes the controller's path absolute if rsync runs there. Returns
-/// true if that path is the source.
-fn resolve_paths(scope: &HostScope, args: &mut Map, is_local: bool) -> bool {
-    for name in ["src", "dest"] {
-        let unquoted = text(args, name)
-            .and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
-        unquoted.map(|path| args.insert(name.into(), Value::from(path)));
-    }
-    let pull = text(args, "mode").as_deref() == Some("pull");
-    let name = if pull { "dest" } else { "src" };
-    let Some(path) = text(args, name).filter(|_| is_local) else { return false };
-    let path = controller_path(scope, &path, pull);
-    let is_on_daemon = path.contains("::") || path.starts_with("rsync://");
-    let is_source = !pull && !is_on_daemon;
-    args.insert(name.into(), Value::from(path));
-    is_source
 }
 
 /// Turns the planned creation of `dest` into an update if an earlier task of the plan creates that
@@ -234,38 +190,9 @@ fn become_rsync_command(user: &Become) -> Option<String> {
     }
 }
 
-/// Makes a controller path absolute. As with `copy`, the `files` directories of the role and
-/// playbook are searched first, unless the path is a destination (`is_destination`).
-fn controller_path(scope: &HostScope, path: &str, is_destination: bool) -> String {
-    let expanded = expand_home(path);
-    if expanded.is_absolute() || path.contains("::") {
-        return expanded.display().to_string();
-    }
-    let directories = scope.search_path("files");
-    let existing = directories
-        .iter()
-        .map(|directory| directory.join(path))
-        .find(|full| !is_destination && full.exists());
-    let absolute_path = existing.or_else(|| std::path::absolute(path).ok());
-    absolute_path.map_or_else(|| path.to_string(), |full| keep_trailing_slash(path, &full))
-}
-
-/// Returns `full` with a trailing slash if `original` has one. To rsync, a trailing slash means the
-/// directory's contents.
-fn keep_trailing_slash(original: &str, full: &Path) -> String {
-    let full = full.display().to_string();
-    if original.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn trailing_slashes_are_kept() {
-        assert_eq!(keep_trailing_slash("a/", Path::new("/x/a")), "/x/a/");
-        assert_eq!(keep_trailing_slash("a", Path::new("/x/a")), "/x/a");
-    }
 
     #[test]
     fn remote_user_differs() {

@@ -397,7 +397,7 @@ impl<'a> HostPruner<'a> {
             removes_packages: self.options.packages,
         };
         let target = Target { connection: connection.clone(), user: user.clone(), delegate: None };
-        run.recheck_before_change(&target).await?;
+        run.recheck_before_change(self.host, &target).await?;
         let mut request = run.ledger_request(&query, Permission::Any);
         request.module.clone_from(&name.module);
         request.notifications.handlers =

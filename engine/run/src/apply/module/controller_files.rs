@@ -83,6 +83,9 @@ pub(crate) async fn record_planned_changes(
     for change in &response.changes {
         file_count += usize::from(Kind::of(&change.kind) == Kind::File);
         let path = Path::new(&change.name);
+        if matches!(Kind::of(&change.kind), Kind::Checkout | Kind::Submodules) {
+            planned::unstable::record_rewritten_tree(path);
+        }
         match (Kind::of(&change.kind), change.action) {
             (Kind::File | Kind::Directory | Kind::Link, Action::Delete) => {
                 planned::mark_removed(path)

@@ -138,9 +138,20 @@ impl Run {
     ///
     /// # Errors
     /// The machine cannot be examined, so it must not be changed.
-    pub(crate) async fn recheck_before_change(&self, target: &Target) -> Result<()> {
+    pub(crate) async fn recheck_before_change(&self, host: &str, target: &Target) -> Result<()> {
         let Some(baselines) = self.baselines_of_apply() else { return Ok(()) };
-        Box::pin(self.recheck(baselines, self.machine_of(target))).await
+        let machine = self.machine_of(target);
+        let is_local =
+            |connection: &transport::Connection| connection.kind == ConnectionKind::Local;
+        // A local host's local delegate is the same machine, which the host's tasks may have changed.
+        if machine != host
+            && is_local(&target.connection)
+            && baselines.is_in_use(host)
+            && self.connection_and_user(host).is_ok_and(|(own, _)| is_local(&own))
+        {
+            lock(&baselines.0).in_use.insert(machine.to_owned());
+        }
+        Box::pin(self.recheck(baselines, machine)).await
     }
 
     /// Records that the apply has started a job on a machine, and does not wait for it.

@@ -1,12 +1,11 @@
 //! Records the calls of tasks that a plan skips because of an earlier task's result. After a step
 //! with unlisted effects, that result is only an expectation.
 
-use crate::apply::action::synchronize;
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::arguments::{content, render_arguments, render_known_arguments};
 use crate::apply::module::subject::module_may_have_effects;
 use crate::apply::module::target::changed_delegate;
-use crate::apply::module::{http, placeholder};
+use crate::apply::module::{http, placeholder, synchronized_files};
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::redaction::with_secrets_marked;
 use crate::vars::HostScope;
@@ -111,7 +110,7 @@ impl TaskContext<'_> {
         }
         // Without its source, the call matches none of the apply, which is then refused.
         if module == "synchronize"
-            && let Ok(Some(digest)) = synchronize::read_source(self, scope, args.clone())
+            && let Ok(Some(digest)) = synchronized_files::read_source(self, scope, args.clone())
         {
             calls::update(|call| call.set_content(digest));
         }

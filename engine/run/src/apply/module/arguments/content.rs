@@ -100,7 +100,15 @@ pub(crate) fn prepare(
         ));
     }
     match name {
-        "template" => return prepare_template(ctx, scope, args),
+        "template" => {
+            let source = args.get("src").filter(|_| ctx.run.mode.will_be_applied()).cloned();
+            let call = prepare_template(ctx, scope, args);
+            let is_complete = matches!(&call, Ok(ModuleCall::Ready { display, .. }) if display.placeholder_cause.is_none());
+            if let Some(source) = source.filter(|_| !is_complete) {
+                super::template::read_named_files(ctx, scope, &source.reveal().to_string());
+            }
+            return call;
+        }
         "script" => prepare_script(ctx, scope, &mut args)?,
         "assemble" => return prepare_assemble(ctx, scope, args),
         "uri" => attach_form_files(ctx, scope, &mut args)?,

@@ -7,6 +7,7 @@ use crate::apply::run::redaction::Redactor;
 use crate::explain::Input;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
+use language::template::Scope;
 use protocol::arguments::FromValue;
 use protocol::model::text::Text;
 use protocol::value::{Map, Value};
@@ -134,4 +135,27 @@ fn take_template_options(
         }
     }
     Ok(options)
+}
+
+/// Makes the project's files that a template names in quotes inputs of the plan. A section with an unknown
+/// condition is not rendered, so its includes and lookups would otherwise be missed.
+pub(super) fn read_named_files(ctx: &TaskContext<'_>, scope: &HostScope, source: &str) {
+    let Ok(template) = super::source_file::find_source_file(ctx, scope, "templates", source) else {
+        return;
+    };
+    let mut roots = [scope.search_path("templates"), scope.search_path("files")].concat();
+    roots.extend(template.parent().map(Path::to_owned));
+    let (mut seen, mut pending) =
+        (std::collections::HashSet::from([template.clone()]), vec![template]);
+    while let Some(path) = pending.pop() {
+        // The apply reports a file that it needs and cannot read.
+        let Ok(bytes) = language::files::inputs::read(&path) else { continue };
+        let text = String::from_utf8_lossy(&bytes);
+        let tags = text.split('{').skip(1).filter(|tag| tag.starts_with('%') || tag.contains("}}"));
+        let quoted = tags.flat_map(|tag| tag.split(['\'', '"']).skip(1).step_by(2));
+        for name in quoted.filter(|name| !name.starts_with('/')) {
+            let files = roots.iter().map(|root| root.join(name)).filter(|file| file.is_file());
+            pending.extend(files.filter(|file| seen.insert(file.clone())));
+        }
+    }
 }

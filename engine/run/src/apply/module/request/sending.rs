@@ -31,7 +31,7 @@ impl ModuleCall<'_> {
             permit = semaphore.acquire().await.ok();
         }
         if request.is_live() && !modules::registry::is_read_only(self.module) {
-            ctx.run.recheck_before_change(target).await?;
+            ctx.run.recheck_before_change(ctx.host, target).await?;
         }
         if let Some(step) = request.step.as_deref().filter(|_| ctx.batch.has_serial()) {
             Box::pin(abandoned_waves::enter(ctx, target, step)).await?;
