@@ -5,7 +5,7 @@ state:
   apt: md5sum /var/cache/debconf/config.dat /var/lib/dpkg/diversions
   daemons: |
     ovs-vsctl show; ovs-vsctl get Open_vSwitch . other_config; etcdctl get --prefix web </dev/null; zfs get -H compression
-  disks: findmnt -n /mnt/data; vgs --noheadings; lvs --noheadings
+  disks: blkid -p /var/data.img; parted -sm /var/partitioned.img print; findmnt -n /mnt/data; vgs --noheadings; lvs --noheadings
   dnf: rpm -qa
   docker: |
     docker ps -aq; docker images --format '{{.Repository}}:{{.Tag}}'; docker network ls; docker volume ls -q

@@ -20,7 +20,7 @@ pub(super) const SETTINGS_FILE: &str = "side-paths.yaml";
 const ARGUMENTS_FILE: &str = "/run/arguments.json";
 
 /// Lists the files that tasks manage. A directory's times change with every temporary file.
-const LIST_FILES: &str = r"find /etc /srv /opt /mnt /root /home /usr/local /var/spool/cron /var/data.img /var/partitioned.img /tmp/ansible.* \
+const LIST_FILES: &str = r"find /etc /srv /opt /mnt /root /home /usr/local /var/spool/cron /tmp/ansible.* \
   \( -name .cache -o -name .local -o -name '.ansible*' -o -name .npm -o -name .rpmdb -o -path /srv/brick \) -prune \
   -o -type d -printf '%p %m %U %G\n' -o -printf '%p %m %U %G %s %C@ %l\n'; dpkg --get-selections";
 
