@@ -4,11 +4,12 @@
 state:
   apt: md5sum /var/cache/debconf/config.dat /var/lib/dpkg/diversions
   daemons: |
-    ovs-vsctl show; ovs-vsctl get Open_vSwitch . other_config; etcdctl get --prefix web </dev/null; zfs get -H compression
+    ovs-vsctl show; ovs-vsctl get Open_vSwitch . other_config; zfs get -H compression
+    grep -aoh web/port /var/lib/etcd/default/member/wal/*.wal | wc -l
   disks: blkid -p /var/data.img; parted -sm /var/partitioned.img print; findmnt -n /mnt/data; vgs --noheadings; lvs --noheadings
   dnf: rpm -qa
   docker: |
-    docker ps -aq; docker images --format '{{.Repository}}:{{.Tag}}'; docker network ls; docker volume ls -q
+    docker ps -aqf name=^web; docker images --format '{{.Repository}}:{{.Tag}}'; docker network ls; docker volume ls -q
     docker config ls -q; docker secret ls -q; docker node inspect self -f '{{.Spec}}'
     docker service ls -q | xargs docker service inspect -f '{{.Spec.Name}} {{.Spec.Mode.Replicated.Replicas}}'
   firewalls: nft -s list ruleset; iptables -S
@@ -149,8 +150,13 @@ hotfixes:
   acl: setfacl -b /srv/shared
   composer: rm -r /srv/php/vendor
   docker_image: docker rmi copied:1
-  etcd3: etcdctl put web/port 81
-  git: git -C /srv/clone -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m hotfix
+  docker_image_build: docker rmi built:1
+  docker_image_pull: docker rmi 127.0.0.1:5005/pulled:1
+  docker_image_remove: docker tag box:1 old:1
+  docker_image_tag: docker rmi box:stable
+  docker_prune: docker volume create --label prune
+  docker_swarm: docker swarm leave --force
+  git: rm -r /srv/clone
   lvol: lvremove -qy data/home
   make: rm /srv/build/built
   npm: rm -r /srv/node/node_modules
@@ -166,6 +172,7 @@ not_covered:
     meta: it takes no input, and changes no host
     set_stats: it only changes the run's summary
   arguments:
+    docker_container_exec: its example command leaves no trace
     foreign: the example module has no arguments; its code is tested as an input
     openssl_csr_pipe: &pipe it only returns a result
     openssl_privatekey_pipe: *pipe

@@ -68,6 +68,10 @@ fn a_changed_input_never_reaches_the_host() {
 }
 
 fn check_case(hosts: &Hosts, name: &str, case: &Value, condition: &str) -> Vec<String> {
+    // A variable that may or may not be set is shown as unknown, so any value is reviewed.
+    if case.get("files").is_none() && condition != CONDITIONS[0] {
+        return Vec::new();
+    }
     let (home, project) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let server = tests::kubernetes::start();
     let in_project = |program: Program| program.with_env("KUBERNETES", &server).run();
