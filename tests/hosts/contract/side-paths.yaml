@@ -166,6 +166,7 @@ hotfixes:
   ufw: ufw delete allow 8082/tcp
 
 # The modules in `not-covered.yaml` are not covered here either. Read-only modules and actions need no test.
+# The group `kubernetes` runs against an API server, not a test host, so `k8s` is tested only for its inputs.
 not_covered:
   inputs:
     include: it is another name for `include_tasks`, in projects for an old ansible-core
