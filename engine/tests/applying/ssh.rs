@@ -204,7 +204,14 @@ async fn hosts_share_the_connection_to_their_jump_host() {
 #[ignore = "needs sshd"]
 async fn agents_are_sent_once_and_respond() {
     let server = SshServer::start();
-    let (connection, remotes) = (server.valid_connection(), remotes());
+    // Other tests leave the usual agent in the machine's /var/cache/engine, and then none is sent.
+    let program = server.path("unique-engine");
+    std::fs::copy(launcher::ENGINE, &program).unwrap();
+    let mut file = std::fs::File::options().append(true).open(&program).unwrap();
+    std::io::Write::write_all(&mut file, program.as_os_str().as_encoded_bytes()).unwrap();
+    drop(file);
+    let new_run = || Remotes::with_program(Arc::new(ContentStore::default()), &program);
+    let (connection, remotes) = (server.valid_connection(), new_run());
     let pings = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
     for response in futures::future::join_all(pings).await {
         let response = response.unwrap();
@@ -219,8 +226,7 @@ async fn agents_are_sent_once_and_respond() {
     };
     let sent = agents();
     assert_eq!(sent.len(), 1, "{sent:?}");
-    let second_run =
-        Remotes::with_program(Arc::new(ContentStore::default()), Path::new(launcher::ENGINE));
+    let second_run = new_run();
     second_run.run(&connection, None, ping(false)).await.unwrap();
     second_run.reset(&connection).await;
     second_run.run(&connection, None, ping(true)).await.unwrap();
