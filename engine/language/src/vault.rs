@@ -3,6 +3,7 @@
 mod cipher;
 mod envelope;
 mod masking;
+mod outputs;
 mod password;
 mod placeholders;
 mod redaction;
@@ -58,6 +59,9 @@ pub struct Vault {
     source_cache: FileCache<Source>,
     secret_strings: Mutex<BTreeSet<Arc<str>>>,
     masking: Mutex<masking::Masking>,
+    outputs: Mutex<outputs::Outputs>,
+    /// The passwords that were generated without a file to keep them in.
+    unstored_passwords: Mutex<BTreeSet<Arc<str>>>,
     /// Ciphertexts, keyed by plaintext.
     ciphertexts: Mutex<HashMap<Arc<str>, Arc<str>>>,
 }
@@ -236,6 +240,17 @@ impl Vault {
         }
     }
 
+    pub(crate) fn record_unstored_password(&self, password: &str) {
+        lock(&self.unstored_passwords).insert(password.into());
+    }
+
+    /// Returns the passwords in `text` that the run has generated and stored nowhere.
+    #[doc(hidden)]
+    pub fn unstored_passwords_in(&self, text: &str) -> Vec<Arc<str>> {
+        let passwords = lock(&self.unstored_passwords);
+        passwords.iter().filter(|it| !it.is_empty() && text.contains(&***it)).cloned().collect()
+    }
+
     /// Returns the recorded secrets that occur in `text`.
     pub fn secrets_in(&self, text: &str) -> Vec<Arc<str>> {
         lock(&self.secret_strings)
@@ -252,7 +267,11 @@ impl Vault {
     /// The same as [`Source::read`] and [`Vault::decrypt`].
     pub fn read_source(&self, path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
-        self.source_cache.get_or_compute(path, || self.decrypt_source(Source::read(path)?))
+        self.source_cache.get_or_compute(path, || {
+            let source = self.decrypt_source(Source::read(path)?)?;
+            let holds_secret = !source.is_secret() && self.is_secret_output_file(path);
+            Ok(if holds_secret { Source::secret(path, source.text()) } else { source })
+        })
     }
 
     /// Decrypts a source that is encrypted with Ansible Vault or SOPS, and marks it secret. Any

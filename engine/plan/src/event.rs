@@ -405,6 +405,10 @@ pub enum Notice {
     /// New lines from a running program, redacted but not escaped.
     #[doc(hidden)]
     Output { host: String, output: protocol::wire::OutputLines },
+    /// A message with a generated password that is stored nowhere. Only the output of an apply may
+    /// show it. It is not escaped.
+    #[doc(hidden)]
+    UnstoredPassword { host: String, text: String },
 }
 
 /// How much of the output of running programs an observer shows.

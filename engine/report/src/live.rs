@@ -420,10 +420,18 @@ impl Observer for ProgressDisplay {
     }
 
     fn shown_output(&self) -> Option<ShownOutput> {
-        Some(if self.verbosity > 0 { ShownOutput::AllLines } else { ShownOutput::LatestLine })
+        // A log keeps what it is given, and playbooks written for Ansible do not expect that.
+        let latest_line = self.bars.is_some().then_some(ShownOutput::LatestLine);
+        if self.verbosity > 0 { Some(ShownOutput::AllLines) } else { latest_line }
     }
 
     fn notice(&self, notice: &Notice) {
+        if let Notice::UnstoredPassword { host, text } = notice {
+            self.print_verbatim(&crate::program_output::labelled_text(
+                &format!("    {host}"),
+                text,
+            ));
+        }
         let Notice::Output { host, output } = notice else { return };
         if let Some(line) = output.lines.iter().rfind(|line| !line.is_empty()) {
             let State { progress, grouper, .. } = &mut *lock(&self.state);

@@ -199,6 +199,9 @@ impl Observer for MinimalOutput {
     }
 
     fn notice(&self, notice: &Notice) {
+        if let Notice::UnstoredPassword { host, text } = notice {
+            eprint(&(crate::program_output::labelled_text(host, text) + "\n"));
+        }
         if let (Notice::Output { host, output }, Some(streamed)) = (notice, &self.streamed) {
             *lock(streamed).entry(host.clone()).or_insert(true) &= output.skipped == 0;
             eprint(&crate::program_output::labelled_lines(host, output));

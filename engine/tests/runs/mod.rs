@@ -32,6 +32,8 @@ mod python_plugins;
 mod reconnections;
 mod revocation;
 mod schedule;
+mod secret_matrix;
+mod secret_properties;
 mod stored_secrets;
 mod trees;
 mod undo;

@@ -56,16 +56,44 @@ pub fn find<'a>(text: &str, patterns: impl IntoIterator<Item = &'a str>) -> Vec<
     ranges
 }
 
-/// Replaces each range that [`find`] returns.
+/// Replaces each word that contains one of these folded patterns.
 pub fn replace<'a>(
     text: &str,
     patterns: impl IntoIterator<Item = &'a str>,
     replacement: &str,
 ) -> String {
+    replace_words(text, find(text, patterns), |_| replacement.into())
+}
+
+/// Replaces ordered ranges, each together with the letters and digits that it touches. The rest of
+/// a word would spell out its hidden part, as `ql` does for `postgres`.
+pub fn replace_words(
+    text: &str,
+    ranges: Vec<Range<usize>>,
+    replacement: impl Fn(&str) -> String,
+) -> String {
+    let mut words: Vec<Range<usize>> = Vec::new();
+    for Range { mut start, mut end } in ranges {
+        let previous_end = words.last().map_or(0, |word| word.end);
+        if end <= previous_end {
+            continue;
+        }
+        if start > previous_end && text[start..].starts_with(char::is_alphanumeric) {
+            start = previous_end
+                + text[previous_end..start].trim_end_matches(char::is_alphanumeric).len();
+        }
+        if text[..end].ends_with(char::is_alphanumeric) {
+            end = text.len() - text[end..].trim_start_matches(char::is_alphanumeric).len();
+        }
+        match words.last_mut() {
+            Some(last) if start <= last.end => last.end = end,
+            _ => words.push(start..end),
+        }
+    }
     let (mut replaced, mut end) = (String::new(), 0);
-    for range in find(text, patterns) {
-        replaced.extend([&text[end..range.start], replacement]);
-        end = range.end;
+    for word in words {
+        replaced.extend([&text[end..word.start], &replacement(&text[word.clone()])]);
+        end = word.end;
     }
     replaced + &text[end..]
 }
@@ -88,6 +116,13 @@ mod tests {
     fn a_match_inside_a_folded_character_covers_that_character_once() {
         // `ß` folds to `SS`, and each pattern takes one of the two.
         assert_eq!(replace("<maße>", ["MAS", "SE"], "*"), "<*>");
-        assert_eq!(replace("ŉ abab", ["AB", ""], "*"), "ŉ **");
+        assert_eq!(replace("ŉ abab", ["AB", ""], "*"), "ŉ *");
+    }
+
+    #[test]
+    fn the_whole_word_is_replaced() {
+        let replace = |text| replace(text, ["POSTGRES", "-X!"], "*");
+        assert_eq!(replace("/etc/postgresql/15 myPostgres_x"), "/etc/*/15 *_x");
+        assert_eq!(replace("a-x!b"), "a*b");
     }
 }

@@ -4,6 +4,7 @@ use super::Vault;
 use crate::diagnostic::Diagnostic;
 use protocol::unstable::caseless;
 use protocol::value::{Value, python_quoted};
+use std::ops::Range;
 
 /// The placeholder for a redacted secret.
 pub const REDACTED: &str = "(sensitive)";
@@ -33,6 +34,14 @@ impl Secret {
 
     fn matches_inside_text(&self) -> bool {
         self.text.len() >= MIN_SECRET_BYTES
+    }
+
+    fn occurs_in(&self, folded: &str) -> bool {
+        if self.matches_inside_text() {
+            folded.contains(&self.folded)
+        } else {
+            folded == self.folded
+        }
     }
 }
 
@@ -107,20 +116,32 @@ impl Redaction {
             return false;
         }
         let folded = caseless::fold(text);
-        self.secrets.iter().any(|secret| {
-            if secret.matches_inside_text() {
-                folded.contains(&secret.folded)
-            } else {
-                folded == secret.folded
-            }
-        })
+        self.secrets.iter().any(|secret| secret.occurs_in(&folded))
     }
 
-    /// Replaces each secret in a string with `REDACTED`, except those shorter than
-    /// `MIN_SECRET_BYTES`. Secrets that overlap are replaced together.
+    /// Replaces each word that contains a secret with `REDACTED`. Secrets shorter than
+    /// `MIN_SECRET_BYTES` are ignored.
     pub fn redact(&self, text: &str) -> String {
         let secrets = self.secrets.iter().filter(|secret| secret.matches_inside_text());
         caseless::replace(text, secrets.map(|secret| &*secret.folded), REDACTED)
+    }
+
+    /// Returns the ranges of a text that match the secrets whose case-folded form `is_wanted`. A
+    /// short secret matches only the whole text.
+    #[doc(hidden)]
+    pub fn find(&self, text: &str, is_wanted: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let folded = caseless::fold(text);
+        let found = self.secrets.iter().filter(|secret| secret.occurs_in(&folded));
+        caseless::find(text, found.map(|secret| &*secret.folded).filter(|it| is_wanted(it)))
+    }
+
+    /// Returns a redaction for exactly these strings.
+    #[doc(hidden)]
+    pub fn of_strings<'a>(secrets: impl IntoIterator<Item = &'a str>) -> Redaction {
+        Redaction::new(secrets.into_iter().map(str::to_owned).collect())
     }
 
     /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
@@ -129,16 +150,20 @@ impl Redaction {
         if self.is_empty() {
             return error;
         }
-        let redact_all = |texts: Vec<String>| texts.iter().map(|text| self.redact(text)).collect();
-        let redact_optional = |text: Option<String>| text.map(|text| self.redact(&text));
-        Diagnostic {
-            summary: self.redact(&error.summary),
-            said: redact_optional(error.said),
-            label: redact_optional(error.label),
-            notes: redact_all(error.notes),
-            hints: redact_all(error.hints),
-            ..error
+        error.map_messages(|text| self.redact(text))
+    }
+}
+
+impl Diagnostic {
+    /// Replaces each of the diagnostic's messages.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn map_messages(mut self, replace: impl Fn(&str) -> String) -> Diagnostic {
+        let Diagnostic { summary, said, label, notes, hints, .. } = &mut self;
+        for text in notes.iter_mut().chain(hints).chain(said).chain(label).chain([summary]) {
+            *text = replace(text);
         }
+        self
     }
 }
 
@@ -204,7 +229,7 @@ mod tests {
                 // The letters before the secret change their length with their case.
                 let text = format!("ŉ ı CAP_{form}{form} é");
                 assert!(redaction.contains_secret(&text), "{text}");
-                assert_eq!(redaction.redact(&text), "ŉ ı CAP_(sensitive)(sensitive) é");
+                assert_eq!(redaction.redact(&text), "ŉ ı CAP_(sensitive) é");
             }
         }
         assert!(redaction_of(&["aBc"]).contains_secret("ABC"));

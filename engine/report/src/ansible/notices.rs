@@ -22,6 +22,9 @@ pub(super) fn format_notice(notice: &Notice) -> Option<String> {
             Some(format!("ASYNC {state} on {}: jid={job}", escape_single_line(host)))
         }
         Notice::TooManyFailed => Some(format!("\n{}", banner("NO MORE HOSTS LEFT"))),
+        Notice::UnstoredPassword { host, text } => {
+            Some(crate::program_output::labelled_text(host, text))
+        }
         _ => None,
     }
 }

@@ -215,9 +215,8 @@ impl Progress {
                 format!("{hosts}  {}", slowest.task)
             }
         };
-        let output = self.latest_output().map(|output| format!("  {output}")).unwrap_or_default();
         Some(format!(
-            "{}  {text}  {}{output}",
+            "{}  {text}  {}",
             p.cyan(&format!("{:>11}", "running")),
             p.dim(&format!("{}s so far", silence_duration.as_secs()))
         ))

@@ -13,6 +13,7 @@ pub(crate) mod raw;
 pub(crate) mod reboot;
 pub(crate) mod recording;
 mod synchronize;
+mod unstored_passwords;
 mod variables;
 
 pub(crate) use variables::{add_host, facts, include_vars, set_stats};
@@ -28,7 +29,8 @@ use crate::apply::module::{
 };
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::output_limit::limit_output_lines;
-use crate::apply::run::redaction::{Redactor, with_secrets_marked};
+use crate::apply::run::redaction::Redactor;
+use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::vars::HostScope;
 use language::diagnostic::{Kind, Result};
 use plan::event::Status;
@@ -56,14 +58,13 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
         return Ok(refusal);
     }
     let mut args = with_secrets_marked(name, render_arguments(ctx, scope)?, scope.hidden);
-    ctx.run.host_secrets.mark_known_secrets(ctx.host, &mut args);
+    ctx.run.host_secrets.mark_registered(ctx.host, &mut args);
     if ctx.inherited.sections.iter().any(|section| section.rescues) {
         *language::locks::lock(&ctx.rendered_arguments) = Some(args.clone());
     }
-    if name == "fetch" {
-        ctx.run.host_secrets.share_with_all_hosts(ctx.host);
-    }
-    let redactor = Arc::new(Redactor::for_task(&args, &[], ctx.run.templates.vault()));
+    // Each module call redacts what its host returns. This one covers what the controller adds.
+    let redactor = Redactor::for_task(&args, &[], ctx.run.templates.vault());
+    let redactor = Arc::new(redactor.with_known(ctx.run.host_secrets.registered_for(ctx.host)));
     // A result can be unknown only in a plan, or if `--target` skips some tasks.
     let may_be_unknown = !ctx.run.mode.is_apply() || !ctx.run.options.targets.is_empty();
     let original::Selection { original, warnings } =
@@ -118,10 +119,7 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let is_result_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
     let result =
         redactor.redact_result(result.map(|result| limit_output_lines(result, is_result_read)));
-    let result = match ctx.run.host_secrets.result_redactor(ctx.host) {
-        Some(host_redactor) => host_redactor.redact_result(result),
-        None => result,
-    };
+    *language::locks::lock(&ctx.latest_redactor) = Some(redactor);
     if let Ok(result) = &result {
         recording::record_unit_alias(ctx, scope, name, result);
         if let Some(snapshot_key) = snapshot_key {
@@ -148,7 +146,11 @@ pub(crate) async fn dispatch(
         return Ok(ActionResult::failed(format!("This action ({name}) does not support async.")));
     }
     match name {
-        "debug" => debug_and_fail::debug(ctx, scope, &args),
+        "debug" => {
+            let result = debug_and_fail::debug(ctx, scope, &args)?;
+            Box::pin(unstored_passwords::show(ctx, scope, &result)).await;
+            Ok(result)
+        }
         "fail" => debug_and_fail::fail(ctx, &args),
         "set_fact" => facts::set_fact(ctx, scope, args),
         "include_vars" => include_vars::include_vars(ctx, scope, &args),

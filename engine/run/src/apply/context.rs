@@ -16,6 +16,7 @@ pub(crate) mod selection;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
+use crate::apply::run::redaction::Redactor;
 use crate::declarations::Declaration;
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
@@ -66,6 +67,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) last_item_scope: std::sync::Mutex<Option<HostScope>>,
     /// The arguments of the last attempt, kept if a `rescue` may need them.
     pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
+    /// The redactor of the latest action, which knows its public arguments.
+    pub(crate) latest_redactor: std::sync::Mutex<Option<Arc<Redactor>>>,
     /// Held while sending an item, so that the host receives items in order.
     pub(crate) send_lock: Mutex<()>,
     /// True once an item has needed the results of earlier items. The remaining items then run one
@@ -147,6 +150,7 @@ impl<'a> TaskContext<'a> {
             finished_items: Arc::default(),
             last_item_scope: std::sync::Mutex::default(),
             rendered_arguments: std::sync::Mutex::default(),
+            latest_redactor: std::sync::Mutex::default(),
             send_lock: Mutex::default(),
             items_run_sequentially: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),

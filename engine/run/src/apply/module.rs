@@ -26,6 +26,7 @@ pub(crate) mod throttle;
 
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
+use crate::apply::run::argument_roles::CONTENT_ARGUMENTS;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use crate::vars::prediction::{must_not_execute, without_executing};
@@ -60,9 +61,6 @@ pub(crate) struct ContentDisplay {
     pub(crate) redacted: Option<Text>,
 }
 
-/// Arguments whose value is written to a file unchanged.
-const CONTENT_ARGUMENTS: [&str; 4] = ["content", "line", "block", "value"];
-
 /// Arguments that name accounts. A plan can show what a task creates without knowing its owner.
 const ACCOUNT_ARGUMENTS: [&str; 2] = ["owner", "group"];
 
@@ -81,6 +79,8 @@ struct PartialArguments {
     args: Map,
     /// True if an argument with an unknown value also contains a secret.
     has_secret: bool,
+    /// The `content` argument, if it has a secret as well as unknown parts.
+    redacted_content: Option<Text>,
 }
 
 /// In a plan, substitutes placeholders for the unknown parts of content, owner and password
@@ -115,7 +115,7 @@ fn with_placeholders_for(
     names: &[&str],
 ) -> Option<PartialArguments> {
     let is_public = |text: &Text| placeholder::is_public_content(ctx, scope, args, text);
-    let (mut args, mut has_secret) = (args.clone(), false);
+    let (mut args, mut has_secret, mut redacted_content) = (args.clone(), false, None);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
         let name = name.as_str().filter(|name| names.contains(name))?;
         if PASSWORD_ARGUMENTS.contains(&name) {
@@ -128,12 +128,15 @@ fn with_placeholders_for(
             .render_with_gaps(subject::unrendered_argument(ctx, name)?, &scope.template_scope())?;
         has_secret |= value.has_secret() || text.has(Gap::Secret);
         *value = text.to_string().into();
+        if name == "content" && text.has(Gap::Secret) {
+            redacted_content = Some(text.clone());
+        }
         if CONTENT_ARGUMENTS.contains(&name) {
             let is_public = is_public(&text);
             calls::update(|call| call.set_partial_argument(name, text, is_public));
         }
     }
-    Some(PartialArguments { args, has_secret })
+    Some(PartialArguments { args, has_secret, redacted_content })
 }
 
 /// Runs a module on the task's host with rendered arguments.
@@ -171,6 +174,7 @@ pub(crate) async fn run_with_content(
         let cause = Value::from(cause);
         display.placeholder_cause =
             Some(if partial_args.has_secret { cause.into_secret() } else { cause });
+        display.redacted = partial_args.redacted_content.or(display.redacted);
         args = partial_args.args;
     }
     if let Err(error) = (definition.check)(&args) {

@@ -25,7 +25,7 @@ use crate::apply::module::target::{facts_delegate, with_delegated_vars};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
 use crate::apply::run::Run;
-use crate::apply::run::redaction::with_secrets_marked;
+use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::declarations::{
     Category, Collector, Declaration, Origin, RecordedResult, UNREADABLE_VARIABLES_KIND,
     UNRECORDED_FACT,

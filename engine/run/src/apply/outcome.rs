@@ -12,7 +12,7 @@ use crate::vars::UncertainNames;
 use action_result::{ActionResult, FactOwner};
 use language::diagnostic::{Diagnostic, Kind};
 use language::unstable::url_passwords;
-use language::vault::{REDACTED, Redaction};
+use language::vault::REDACTED;
 use language::yaml::Node;
 use no_log::hide_change;
 use plan::calls::Call;
@@ -374,21 +374,20 @@ impl TaskOutcome {
     }
 
     /// Redacts secrets in all messages.
-    pub(crate) fn redacted(mut self, redaction: &Redaction) -> TaskOutcome {
-        let text = |text: Option<String>| text.map(|text| redaction.redact(&text));
+    pub(crate) fn redacted(mut self, redact: impl Fn(&str) -> String) -> TaskOutcome {
+        let text = |text: Option<String>| text.map(|text| redact(&text));
         self.message = text(self.message);
         self.hint = text(self.hint);
         self.delegate = text(self.delegate);
         self.unreported
             .iter_mut()
             .for_each(|action| action.delegate = text(action.delegate.take()));
-        self.problem = self
-            .problem
-            .map(|problem| Arc::new(redaction.redact_diagnostic(problem.as_ref().clone())));
-        self.warnings.iter_mut().for_each(|warning| *warning = redaction.redact(warning));
+        self.problem =
+            self.problem.map(|problem| Arc::new(problem.as_ref().clone().map_messages(&redact)));
+        self.warnings.iter_mut().for_each(|warning| *warning = redact(warning));
         for entry in ["msg", "exception"] {
             if let Some(Value::Str(message)) = self.value.get(entry).cloned() {
-                self.set_result_entry(entry, redaction.redact(&message).into());
+                self.set_result_entry(entry, redact(&message).into());
             }
         }
         self

@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 pub(crate) mod allowed_hosts;
+pub(crate) mod argument_roles;
 pub(crate) mod batch;
 pub(crate) mod confirmation;
 pub(crate) mod connection_options;
@@ -26,6 +27,7 @@ pub(crate) mod redaction;
 pub(crate) mod replayed_checks;
 pub(crate) mod review;
 pub(crate) mod rules;
+pub(crate) mod secret_arguments;
 pub(crate) mod selection;
 mod uncleared_handlers;
 

@@ -29,11 +29,11 @@ use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
 use crate::apply::run::progress::HostExit;
+use crate::apply::run::redaction::Redactor;
 use crate::graph::{Step, StepKind};
 use crate::vars::{HostScope, prediction};
 use language::diagnostic::{Diagnostic, Result};
 use language::template::Condition;
-use language::vault::Redaction;
 use language::yaml::Node;
 use plan::event::{Changed, Event, Fingerprint, Notice, Status};
 use playbook::{Task, short_name};
@@ -491,7 +491,11 @@ impl TaskContext<'_> {
         if secrets.is_empty() || outcome.has_no_messages() {
             return outcome;
         }
-        outcome.redacted(&Redaction::of(secrets.iter(), self.run.templates.vault()))
+        let mut redactor = Redactor::of(secrets.iter(), self.run.templates.vault());
+        if let Some(action) = &*language::locks::lock(&self.latest_redactor) {
+            redactor = redactor.with_public_text_of(action);
+        }
+        outcome.redacted(|text| redactor.redact_text(text))
     }
 
     /// Returns the outcome for a false condition. The task's resources are not pruned.

@@ -1,5 +1,7 @@
 //! `engine check`: static checks that need no host.
 
+mod exposed_secrets;
+
 use crate::check::{Finding, Report, Severity, check};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
@@ -113,8 +115,12 @@ impl Check {
             inventory.as_ref(),
             &extra_var_names,
             &loader,
-            &Templates::with_vault(vault),
+            &Templates::with_vault(vault.clone()),
         );
+        let exposed = exposed_secrets::warnings(&vault).into_iter();
+        report
+            .findings
+            .extend(exposed.map(|diagnostic| Finding { weight: Severity::Warning, diagnostic }));
         for source in missing_sources {
             let diagnostic = Diagnostic::input(format!("the inventory `{source}` does not exist"))
                 .note("`ansible.cfg` or ANSIBLE_INVENTORY names it");

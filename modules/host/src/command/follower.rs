@@ -1,13 +1,18 @@
 //! Reports the new lines of a program's output while it runs.
 
 use super::{ChildProcesses, Command, MAX_OUTPUT_BYTES};
+use protocol::unstable::private_keys;
+use protocol::value::SECRET_PLACEHOLDER;
 use protocol::wire::{LiveOutput, OutputLines};
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The time before the first report, so that a quick program causes none, and between reports.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+/// The earlier output that is searched for the first line of a private key.
+const MAX_KEY_BYTES: usize = 64 << 10;
 
 /// Where the output of the current request's programs is reported.
 #[derive(Clone)]
@@ -32,6 +37,11 @@ impl ChildProcesses {
     ) {
         *self.subscription.lock().unwrap_or_else(PoisonError::into_inner) =
             settings.map(|settings| Subscription { settings, send: Arc::new(send) });
+    }
+
+    /// Returns true if the current request's output is reported.
+    pub(crate) fn reports_output(&self) -> bool {
+        self.subscription.lock().unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
     /// Returns the follower for a program that starts now, if its output is to be reported.
@@ -85,14 +95,27 @@ impl Follower {
             } else {
                 rest.iter().rposition(|byte| b"\r\n".contains(byte)).map_or(0, |at| at + 1)
             };
-            *offset += length;
-            &rest[..length]
+            let start = std::mem::replace(offset, *offset + length);
+            without_private_keys(&all[..start + length], start)
         });
-        let output = last_lines(new, self.subscription.settings);
+        let output = last_lines([&new[0], &new[1]], self.subscription.settings);
         if output != OutputLines::default() {
             (self.subscription.send)(output);
         }
     }
+}
+
+/// Returns the output after `start`. The controller could not recognise a key's data in it, because
+/// the key's first line may have been left out.
+fn without_private_keys(output: &[u8], start: usize) -> Cow<'_, [u8]> {
+    let (window_start, new) = (start.saturating_sub(MAX_KEY_BYTES), &output[start..]);
+    let window = String::from_utf8_lossy(&output[window_start..]);
+    if new.is_empty() || !private_keys::is_in(&window) {
+        return new.into();
+    }
+    let earlier_lines = output[window_start..start].split(|byte| *byte == b'\n').count() - 1;
+    let masked = private_keys::mask_lines(&window, SECRET_PLACEHOLDER);
+    masked.split_inclusive('\n').skip(earlier_lines).collect::<String>().into_bytes().into()
 }
 
 /// Returns the last lines that fit into one message.

@@ -1,6 +1,7 @@
 //! The files into which secrets were written. Their content is redacted wherever a later task shows
 //! or returns it.
 
+use crate::services::systemd::Unit;
 use crate::{Host, normalize_path};
 use protocol::ledger::Resource;
 use protocol::value::{Map, Value};
@@ -119,38 +120,70 @@ impl Host {
         self.inherit_privacy(source);
     }
 
-    /// Marks a command's output as secret if it repeats content of a secret file that the command
-    /// line names.
-    pub fn redact_output(&mut self, returns: &mut Map) {
-        let text = |name: &str| returns.get(name).map(Value::to_string).unwrap_or_default();
-        let (line, output) = (text("cmd"), text("stdout"));
-        if output.is_empty() {
-            return;
-        }
+    /// Returns the files with secrets that a command line names by their absolute paths.
+    fn secret_files_named_in(&mut self, line: &str) -> Vec<PathBuf> {
         let words = line
             .split(|c: char| c.is_whitespace() || "'\"<>|;&()[],=".contains(c))
             .filter(|word| word.starts_with(['/', '~']));
-        for path in words.map(|word| self.expand_home(word)).collect::<Vec<_>>() {
-            let is_small_file = std::fs::metadata(&path)
-                .is_ok_and(|stat| stat.is_file() && stat.len() <= MAX_COMPARED_FILE_BYTES);
+        let mut paths: Vec<PathBuf> = words.map(|word| self.expand_home(word)).collect();
+        paths.retain(|path| {
+            std::fs::metadata(path)
+                .is_ok_and(|stat| stat.is_file() && stat.len() <= MAX_COMPARED_FILE_BYTES)
+                && self.holds_secret(path)
+        });
+        paths
+    }
+
+    /// Stops the live output of the current request if its command line names a secret file. Whether
+    /// the output repeats that file is known only when it is complete.
+    #[doc(hidden)]
+    pub fn guard_live_output(&mut self, line: &Value) {
+        let children = self.programs.children.clone();
+        if children.reports_output() && !self.secret_files_named_in(&line.to_string()).is_empty() {
+            children.report_output(None, drop);
+        }
+    }
+
+    /// Marks each stream of a command's output as secret if it repeats content of a secret file that
+    /// the command line names.
+    pub fn redact_output(&mut self, returns: &mut Map) {
+        let text = |name: &str| returns.get(name).map(Value::to_string).unwrap_or_default();
+        let (line, streams) = (text("cmd"), ["stdout", "stderr"].map(|name| (name, text(name))));
+        if streams.iter().all(|(_, output)| output.is_empty()) {
+            return;
+        }
+        for path in self.secret_files_named_in(&line) {
             // A file that this process cannot read was not read by its command either.
-            let Some(content) = (is_small_file && self.holds_secret(&path))
-                .then(|| std::fs::read(&path).ok())
-                .flatten()
-            else {
-                continue;
-            };
+            let Ok(content) = std::fs::read(&path) else { continue };
             let content = String::from_utf8_lossy(&content);
             let is_repeated =
                 |line: &str| line.trim().len() >= MIN_LINE_BYTES && content.contains(line.trim());
-            if !content.trim().is_empty() && output.contains(content.trim())
-                || output.lines().any(is_repeated)
-            {
-                let outputs = returns
-                    .iter_mut()
-                    .filter(|(name, _)| matches!(name.as_str(), Some("stdout" | "stdout_lines")));
-                return outputs.for_each(|(_, value)| *value = std::mem::take(value).into_secret());
+            for (stream, output) in &streams {
+                if !content.trim().is_empty() && output.contains(content.trim())
+                    || output.lines().any(is_repeated)
+                {
+                    for name in [(*stream).to_owned(), format!("{stream}_lines")] {
+                        if let Some(value) = returns.get_mut(name.as_str()) {
+                            *value = std::mem::take(value).into_secret();
+                        }
+                    }
+                }
             }
         }
+    }
+
+    /// Returns a unit's properties. If one of its files holds a secret, so may its environment and
+    /// command lines, and systemd may still have those of the previous file.
+    #[doc(hidden)]
+    pub fn unit_status(&mut self, unit: &Unit) -> Value {
+        let files = [unit.property("FragmentPath"), unit.property("DropInPaths")].join(" ");
+        let has_secret = files.split_whitespace().any(|path| self.holds_secret(Path::new(path)));
+        Value::map(unit.properties.iter().map(|(name, text)| {
+            let is_free_text = name == "Environment"
+                || name.starts_with("SetCredential")
+                || name.starts_with("Exec") && !name.starts_with("ExecMain");
+            let value = Value::str(text);
+            (name, if has_secret && is_free_text { value.into_secret() } else { value })
+        }))
     }
 }

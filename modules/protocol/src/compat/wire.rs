@@ -126,6 +126,7 @@ pub fn take_secrets(request: &mut messages::Request) -> Secrets {
     Secrets {
         texts: texts.map(|texts| texts.iter().map(Value::to_string).collect()),
         is_no_log: value.get("no_log").is_some_and(Value::truthy),
+        in_names: None,
         hides_diff: false,
     }
 }

@@ -70,12 +70,14 @@ fn produces_planned_text(planned: &[Hunk<Text>], current: &str) -> bool {
     all_hunks_match && changes.is_empty()
 }
 
-/// Appends old lines that the actual change keeps. A withheld one may already be the line with a gap
+/// Appends old lines that the actual change keeps. A hidden one may already be the line with a gap
 /// that the plan has in its place.
 fn push_unchanged(text: &mut String, lines: &[String], planned: &Hunk<Text>) {
     for (line, index) in lines.iter().zip(text.matches('\n').count()..) {
-        let in_its_place = planned.new.get(index).filter(|new| new.has(Gap::Unknown));
-        match in_its_place.filter(|_| line.trim_end() == Gap::Withheld.placeholder()) {
+        let in_its_place = planned.new.get(index).filter(|new| new.has_gaps());
+        let is_hidden =
+            [Gap::Withheld, Gap::Secret].iter().any(|gap| line.trim_end() == gap.placeholder());
+        match in_its_place.filter(|_| is_hidden) {
             Some(new) => text.push_str(&new.to_string()),
             None => text.push_str(line),
         }

@@ -45,7 +45,7 @@ pub fn redact_in_place(text: &mut String) {
 }
 
 /// Replaces the key data in each line with `placeholder`, which preserves line numbers.
-pub(crate) fn mask_lines(text: &str, placeholder: &str) -> String {
+pub fn mask_lines(text: &str, placeholder: &str) -> String {
     let mut out = text.to_owned();
     find(text).into_iter().rev().for_each(|span| out.replace_range(span, placeholder));
     out

@@ -314,17 +314,28 @@ pub enum Permission {
 pub struct Secrets {
     /// The secrets in the arguments. `None` if the controller did not list them.
     pub texts: Option<Vec<String>>,
+    /// The secrets from which a module may derive a name. `None` stands for all of `texts`.
+    pub in_names: Option<Vec<String>>,
     /// True if any argument may be secret.
     pub is_no_log: bool,
     /// True if the task has `diff: false`.
     pub hides_diff: bool,
 }
 
+fn short_texts<'t>(texts: impl Iterator<Item = &'t str>) -> Vec<String> {
+    texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(str::to_owned).collect()
+}
+
 impl Secrets {
     /// Lists the secrets of a task.
     pub fn new<'t>(texts: impl Iterator<Item = &'t str>, is_no_log: bool) -> Secrets {
-        let texts = texts.filter(|text| text.len() <= MAX_NAME_BYTES).map(str::to_owned);
-        Secrets { texts: Some(texts.collect()), is_no_log, hides_diff: false }
+        Secrets { texts: Some(short_texts(texts)), in_names: None, is_no_log, hides_diff: false }
+    }
+
+    /// Limits the secrets that are searched for in names.
+    #[must_use]
+    pub fn with_in_names<'t>(self, texts: impl Iterator<Item = &'t str>) -> Secrets {
+        Secrets { in_names: Some(short_texts(texts)), ..self }
     }
 
     fn is_empty(&self) -> bool {

@@ -319,6 +319,7 @@ pub(crate) fn run_and_report(
     exit_message: &str,
     execute: impl FnOnce(&mut Host) -> Result<Option<Output>, ModuleError>,
 ) -> Result<Outcome, ModuleError> {
+    host.guard_live_output(&cmd);
     let start = SystemTime::now();
     let output = execute(host).map_err(|error| add_start_failure_fields(error, &cmd))?;
     let end = SystemTime::now();

@@ -115,7 +115,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     check_health(&unit, &converged, desired.run, scope, host)?;
     let unit_before = converged.found;
     // As in Ansible, `status` is the unit's state before the task.
-    let outcome = service_outcome(name, args.state, args.enabled, unit_before.to_value());
+    let outcome = service_outcome(name, args.state, args.enabled, host.unit_status(&unit_before));
     Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
 }
 

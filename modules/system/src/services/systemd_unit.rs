@@ -213,7 +213,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("path", file.to_string_lossy().into_owned())
         .with("state", if args.state == State::Stopped { "stopped" } else { "started" })
         .with("enabled", args.enabled)
-        .with("status", unit.to_value()))
+        .with("status", host.unit_status(&unit)))
 }
 
 /// Fails if `content` must not become, or remain, the unit's file.

@@ -97,8 +97,9 @@ pub(crate) fn read_bytes(
         .vault()
         .decrypt_if_encrypted(&path, &bytes)
         .map_err(|d| from_diagnostic(*d))?;
-    let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
-    if let Some(secret) = decrypted.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
+    let holds_secret = matches!(planned::content(&path), Ok(Some((_, true))))
+        || request.frame.engine().vault().is_secret_output_file(&path);
+    if let Some(secret) = decrypted.as_deref().or(holds_secret.then_some(bytes.as_slice())) {
         let text = Value::str(byte_text::decode_lossless(secret));
         request.frame.engine().vault().record_secret(text.to_string().into());
         taint::record_secret(&lazy_value::LazyValue::Data(text));

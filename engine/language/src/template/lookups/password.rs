@@ -110,6 +110,9 @@ fn password(request: &LookupRequest<'_>, term: &str) -> Result<Value, Error> {
             .map_err(|e| template_error(format!("cannot write {}: {e}", path.display())))?;
     }
     request.frame.engine().vault().record_secret(record.password.as_str().into());
+    if !is_persistent && seed.is_none() {
+        request.frame.engine().vault().record_unstored_password(&record.password);
+    }
     match scheme {
         Some(scheme) => hash_password(
             scheme,

@@ -144,7 +144,11 @@ fn run_shell_command(request: &LookupRequest<'_>, command: &str) -> Result<Strin
             stderr.trim_end()
         )));
     }
-    Ok(byte_text::decode_lossless(&output.stdout))
+    let text = byte_text::decode_lossless(&output.stdout);
+    if request.frame.engine().vault().is_secret_output(&text) {
+        taint::mark_secret();
+    }
+    Ok(text)
 }
 
 /// A watchdog script that kills a process and its descendants if stdin closes before a line

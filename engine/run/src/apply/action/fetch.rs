@@ -112,6 +112,10 @@ pub(crate) async fn fetch(
     returns.insert("dest".into(), path.display().to_string().into());
     returns.insert("file".into(), source.clone().into());
     returns.insert("checksum".into(), checksum.into());
+    let vault = ctx.run.templates.vault();
+    let is_secret = first_response.returns.get("content").is_some_and(Value::has_secret)
+        || vault.is_secret_output(&String::from_utf8_lossy(&chunk));
+    vault.record_output(&path, is_secret);
     let local_digests = sha1_and_md5(&path).await;
     if let Some((_, md5)) = local_digests.as_ref().filter(|(sha1, _)| sha1 == checksum) {
         returns.insert("md5sum".into(), md5.as_str().into());
@@ -156,10 +160,11 @@ pub(crate) async fn fetch(
             )));
         };
         file.persist(&resolved_path).map_err(|e| write_error(e.error))?;
+        vault.record_output(&path, is_secret);
         returns.insert("md5sum".into(), md5.into());
     } else if size <= CHUNK_BYTES {
         returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
-        planned::record_file(&path, chunk, scope.hidden);
+        planned::record_file(&path, chunk, scope.hidden || is_secret);
         planned::unstable::record_mode(&path, mode);
     } else {
         planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.task_info.name));

@@ -37,7 +37,8 @@ pub(crate) async fn raw(
         ));
     }
     let redacted_line = command_line.redacted().to_string();
-    let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault());
+    let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault())
+        .with_known(ctx.run.host_secrets.sent_to(ctx.host));
     let line = command_line.reveal().to_string();
     let change = Change::new(Action::Run, "command", redacted_line);
     let mut returns = Map::default();
@@ -89,14 +90,13 @@ pub(crate) async fn raw(
     returns.insert("rc".into(), output.code.into());
     returns.insert("stdout".into(), protocol::byte_text::decode_lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.stderr_text().into());
-    redactor.mark_secrets_in_map(&mut returns);
     let result = ActionResult {
         changed: Changed::Yes,
         changes: vec![change],
         delegate: target.delegate,
         ..ActionResult::ok(returns)
     };
-    Ok(match output.success() {
+    redactor.redact_result(Ok(match output.success() {
         true => result,
         false => {
             let mut result = result;
@@ -107,7 +107,7 @@ pub(crate) async fn raw(
                 ..result
             }
         }
-    })
+    }))
 }
 
 /// `wait_for_connection`: waits until the host is reachable.

@@ -460,11 +460,7 @@ impl<'a> HostPruner<'a> {
             }
         }
         self.run.check_undo_data(self.host, &orphans[0].task.name, undo_failure);
-        for redactor in
-            [&ledger.redactor].into_iter().chain(&self.run.host_secrets.result_redactor(self.host))
-        {
-            redactor.redact_response(&mut response);
-        }
+        ledger.redactor.redact_response(&mut response);
         std::mem::take(&mut response.warnings)
             .into_iter()
             .for_each(|warning| self.warnings.add(self.host, warning));

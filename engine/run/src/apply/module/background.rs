@@ -51,16 +51,15 @@ pub(crate) async fn run(
 ) -> Result<ActionResult> {
     let result_step =
         if poll > 0.0 { journal::build_step(ctx, scope, "async result", &args)? } else { None };
-    if let Some(response) =
+    let environment_secrets = render_environment(ctx, scope)?.1;
+    let redactor = Redactor::for_task(&args, &environment_secrets, ctx.run.templates.vault());
+    let redactor = Arc::new(redactor.with_known(ctx.run.host_secrets.sent_to(ctx.host)));
+    if let Some(mut response) =
         journal::resumed_result(ctx, target, result_step.as_deref()).await.filter(is_finished)
     {
+        redactor.redact_response(&mut response);
         return Ok(result_from_response(response, target.delegate.clone()));
     }
-    let redactor = Arc::new(Redactor::for_task(
-        &args,
-        &render_environment(ctx, scope)?.1,
-        ctx.run.templates.vault(),
-    ));
     // A job that nobody waits for is the usual way to reboot, or to restart the network, by command.
     if poll == 0.0
         && let Some(message) = ctx.run.verify_login_before_disconnecting(target).await

@@ -38,6 +38,21 @@ pub(crate) fn mark_path_unknown(target: &Target, path: Option<&str>, origin: &st
     }
 }
 
+/// Makes lookups search the file that a task with secrets writes on the controller, even if the task
+/// has nothing to change.
+pub(crate) fn record_secret_destination(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    module: &str,
+    args: &Map,
+) {
+    if is_controller(target)
+        && let Some(path) = modules::registry::written_path(module, args)
+    {
+        ctx.run.templates.vault().record_output(&ctx.batch.instance.dir.join(path), false);
+    }
+}
+
 /// Marks what a task that may not run would change on the controller as unknown.
 pub(crate) fn record_possible_changes(target: &Target, origin: &str, response: &Response) {
     for change in &response.changes {

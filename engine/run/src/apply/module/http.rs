@@ -8,7 +8,7 @@ use super::request::too_early_error;
 use super::subject;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::run::redaction::has_secret_key;
+use crate::apply::run::secret_arguments::has_secret_key;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use playbook::short_name;

@@ -35,14 +35,10 @@ pub(super) fn follow(
     });
     let (run, host, redactor) = (ctx.run.clone(), ctx.host.to_owned(), redactor.clone());
     Some(ctx.run.remotes.receive_output(request.id, move |mut output| {
-        let known_on_host = run.host_secrets.result_redactor(&host);
-        let redactors = [&redactor].into_iter().chain(&known_on_host);
         for line in &mut output.lines {
-            let is_secret = redactors.clone().any(|redactor| redactor.reveals_secret(line))
-                || !run.templates.vault().secrets_in(line).is_empty();
-            if is_secret {
-                REDACTED.clone_into(line);
-            }
+            // A terminal shows these lines without `-v`, so the secrets of other hosts count too.
+            let is_secret = run.templates.vault().is_secret_output(line);
+            *line = if is_secret { REDACTED.into() } else { redactor.shown_line(line) };
         }
         run.observer.notice(&Notice::Output { host: host.clone(), output });
     }))

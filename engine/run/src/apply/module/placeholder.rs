@@ -6,7 +6,9 @@ use super::subject::{self, only_subject_argument, unrendered_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::no_log::is_public_argument;
-use crate::apply::run::redaction::{Redactor, has_secret_key};
+use crate::apply::run::argument_roles::CONTENT_ARGUMENTS;
+use crate::apply::run::redaction::Redactor;
+use crate::apply::run::secret_arguments::has_secret_key;
 use crate::vars::HostScope;
 use language::unstable::url_passwords;
 use plan::event::Status;
@@ -18,7 +20,6 @@ use protocol::model::kind::Kind;
 use protocol::model::text::{NOT_SHOWN, Text};
 use protocol::unstable::private_keys;
 use protocol::value::{Map, Value};
-use std::sync::Arc;
 
 /// The text arguments that are shown for a module that is not built in. Any other may be secret.
 const PUBLIC_ARGUMENTS: [&str; 9] =
@@ -55,7 +56,6 @@ pub(crate) fn add_if_unknown(
 pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Change {
     calls::show_arguments();
     super::sources::record(ctx, scope, module, args);
-    let redactors = redactors(ctx, args);
     let is_request = modules::registry::traits(module).sends_http_request;
     let without_tokens = |text: String| {
         let redacted = if is_request { http::redact_tokens(&text) } else { return text };
@@ -71,9 +71,10 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
         })?;
         let rendered = ctx.run.templates.render_with_gaps(node, &scope.template_scope())?;
         let unredacted = rendered.to_string();
-        let text =
-            redactors.iter().fold(unredacted.clone(), |text, redactor| redactor.redact_text(&text));
-        let text = without_tokens(url_passwords::redact(&text).into_owned());
+        if ctx.run.host_secrets.has_registered(ctx.host, &unredacted) {
+            return None;
+        }
+        let text = without_tokens(url_passwords::redact(&unredacted).into_owned());
         // Redaction marks its gaps only in the released form.
         let pattern = if text == unredacted { rendered } else { read_text(&text) };
         let is_useful = pattern.literals().any(|literal| !literal.is_empty())
@@ -117,7 +118,7 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
         }
         change.fields.push(field);
     }
-    redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
+    redactor(ctx, args).redact_change(&mut change);
     change
 }
 
@@ -132,11 +133,11 @@ pub(crate) fn removals(ctx: &TaskContext<'_>, module: &str, args: &Map) -> Vec<C
     if !removes_subject(module, args) {
         return Vec::new();
     }
-    let (subject, redactors) = (only_subject_argument(args), redactors(ctx, args));
+    let (subject, redactor) = (only_subject_argument(args), redactor(ctx, args));
     let removal = |name: &Value| {
         let name = name.redacted().to_string();
         let mut change = Change::new(Action::Delete, module, url_passwords::redact(&name));
-        redactors.iter().for_each(|redactor| redactor.redact_change(&mut change));
+        redactor.redact_change(&mut change);
         change
     };
     // The items of a secret list are not marked as secret themselves.
@@ -158,14 +159,13 @@ pub(super) fn public_arguments(ctx: &TaskContext<'_>, scope: &HostScope, args: &
             change = change.field(&name, Value::Null, shown_value(&name, value));
         }
     }
-    redactors(ctx, args).iter().for_each(|redactor| redactor.redact_change(&mut change));
+    redactor(ctx, args).redact_change(&mut change);
     change.fields
 }
 
-fn redactors(ctx: &TaskContext<'_>, args: &Map) -> Vec<Arc<Redactor>> {
-    let mut redactors = vec![Redactor::for_task(args, &[], ctx.run.templates.vault()).into()];
-    redactors.extend(ctx.run.host_secrets.result_redactor(ctx.host));
-    redactors
+fn redactor(ctx: &TaskContext<'_>, args: &Map) -> Redactor {
+    Redactor::for_task(args, &[], ctx.run.templates.vault())
+        .with_known(ctx.run.host_secrets.registered_for(ctx.host))
 }
 
 fn shown_value(name: &str, value: &Value) -> Value {
@@ -207,7 +207,7 @@ fn is_withheld(
     let is_built_in =
         modules::registry::find(module).is_some() || controller_actions::find(module).is_some();
     let traits = modules::registry::traits(module);
-    let is_private_content = (super::CONTENT_ARGUMENTS.contains(&name)
+    let is_private_content = (CONTENT_ARGUMENTS.contains(&name)
         || traits.file_content_arguments.contains(&name))
         && has_private_mode(args);
     let is_withheld = match ctx.evaluate_diff(scope) {
@@ -241,9 +241,8 @@ pub(super) fn is_public_content(
     content: &Text,
 ) -> bool {
     let text = content.to_string();
-    let redactor = ctx.run.host_secrets.result_redactor(ctx.host);
     ctx.evaluate_diff(scope).unwrap_or_else(|| !has_private_mode(args))
-        && redactor.is_none_or(|redactor| redactor.redact_text(&text) == text)
+        && !ctx.run.host_secrets.has_registered(ctx.host, &text)
         && url_passwords::redact(&text) == text
         && !private_keys::is_in(&text)
 }

@@ -22,10 +22,8 @@ pub(super) fn list(
     if !machines.any(|machine| log.grants_declared_state(machine)) {
         return;
     }
-    let host_redactor = ctx.run.host_secrets.result_redactor(ctx.host);
     let redact = |mut change: Change| {
         redactor.redact_change(&mut change);
-        host_redactor.iter().for_each(|redactor| redactor.redact_change(&mut change));
         UnreportedChange { change, unknown: false, delegate: delegate.clone() }
     };
     let outcome = TaskOutcome {

@@ -2,16 +2,13 @@
 //! changes are known only after apply.
 
 use crate::apply::context::TaskContext;
+use crate::apply::run::argument_roles::SUBJECT_ARGUMENTS;
 use crate::vars::HostScope;
 use language::unstable::url_passwords;
 use language::yaml::Node;
 use playbook::controller_actions::{self, Trait};
 use protocol::model::text::{Gap, Text};
 use protocol::value::Map;
-
-/// The arguments that may name the subject, in order of preference.
-const SUBJECT_ARGUMENTS: [&str; 9] =
-    ["path", "dest", "name", "pkg", "url", "src", "_raw_params", "cmd", "argv"];
 
 /// Returns only the argument that names the task's subject: the path, name or command line that it
 /// acts on.

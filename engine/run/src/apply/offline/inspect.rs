@@ -9,7 +9,7 @@ use crate::apply::module::subject::module_may_change_host;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
-use crate::apply::run::redaction::with_secrets_marked;
+use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::declarations::{Category, Declaration};
 use crate::explain::history::{Assignment, AssignmentKind};
 use crate::explain::{Input, Inspector, RenderedTask, Runs, Subject, TaskVisit};

@@ -146,9 +146,7 @@ impl Reviewer<'_> {
 
     /// Converts changes to the form in which a plan holds them: redacted, and with fingerprints.
     pub(crate) fn to_plan_row(&self, mut changes: Vec<Change>) -> PlannedResult {
-        for redactor in
-            self.redactors.iter().chain(&self.run.host_secrets.result_redactor(self.host))
-        {
+        for redactor in &self.redactors {
             changes.iter_mut().for_each(|change| redactor.redact_change(change));
         }
         apply_diff_keyword(&mut changes, self.diff);

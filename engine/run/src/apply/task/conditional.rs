@@ -11,7 +11,7 @@ use crate::apply::offline;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;
-use crate::apply::run::redaction::with_secrets_marked;
+use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::vars::HostScope;
 use crate::vars::prediction::{track_check_mode_dependence, without_executing};
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -145,7 +145,7 @@ impl TaskContext<'_> {
         without_executing(|| {
             let args = render_known_arguments(self, scope);
             let mut args = with_secrets_marked(module, args, scope.hidden);
-            self.run.host_secrets.mark_known_secrets(self.host, &mut args);
+            self.run.host_secrets.mark_registered(self.host, &mut args);
             // A simulation has recorded the call with its content.
             if calls::current().is_none() {
                 self.begin_call(scope, module, &args);

@@ -7,7 +7,7 @@ use crate::apply::module::subject::module_may_have_effects;
 use crate::apply::module::target::changed_delegate;
 use crate::apply::module::{http, placeholder, synchronized_files};
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
-use crate::apply::run::redaction::with_secrets_marked;
+use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::vars::HostScope;
 use crate::vars::prediction::without_executing;
 use language::yaml::Node;
@@ -97,7 +97,7 @@ impl TaskContext<'_> {
             return;
         }
         let mut args = with_secrets_marked(module, args, scope.hidden);
-        self.run.host_secrets.mark_known_secrets(self.host, &mut args);
+        self.run.host_secrets.mark_registered(self.host, &mut args);
         self.begin_call(scope, module, &args);
         self.predict_implementation(&args);
         content::mark_unknown_in_call(module);

@@ -22,17 +22,35 @@ const MIN_SECRET_BYTES: usize = 4;
 pub struct TaskSecrets {
     /// Case-folded. `None` if the controller did not list any.
     texts: Option<Vec<String>>,
+    /// The part of `texts` from which a module may derive a name.
+    in_names: Vec<String>,
     is_no_log: bool,
     hides_diff: bool,
 }
 
 impl From<Secrets> for TaskSecrets {
-    fn from(Secrets { mut texts, is_no_log, hides_diff }: Secrets) -> TaskSecrets {
-        for text in texts.iter_mut().flatten() {
-            *text = caseless::fold(text);
-        }
-        TaskSecrets { texts, is_no_log, hides_diff }
+    fn from(Secrets { texts, in_names, is_no_log, hides_diff }: Secrets) -> TaskSecrets {
+        let fold = |texts: &Vec<String>| texts.iter().map(|text| caseless::fold(text)).collect();
+        let in_names = in_names.as_ref().or(texts.as_ref()).map(fold).unwrap_or_default();
+        TaskSecrets { texts: texts.as_ref().map(fold), in_names, is_no_log, hides_diff }
     }
+}
+
+/// Returns those of `secrets` that occur in a text. A whole path that was rendered from another
+/// secret is left out.
+fn secrets_in<'s>(text: &str, secrets: &'s [String]) -> Vec<&'s str> {
+    if secrets.is_empty() {
+        return Vec::new();
+    }
+    let text = caseless::fold(text);
+    let occurs = |secret: &&str| {
+        if secret.len() < MIN_SECRET_BYTES { *secret == text } else { text.contains(secret) }
+    };
+    let found: Vec<&str> = secrets.iter().map(String::as_str).filter(occurs).collect();
+    let is_rendered_path = |secret: &&str| {
+        secret.contains('/') && found.iter().any(|other| other != secret && secret.contains(other))
+    };
+    found.iter().copied().filter(|secret| !is_rendered_path(secret)).collect()
 }
 
 impl TaskSecrets {
@@ -42,29 +60,14 @@ impl TaskSecrets {
         self.hides_diff
     }
 
-    /// Returns the secrets in a name. A whole path that was rendered from another secret is left
-    /// out.
-    fn secrets_in(&self, name: &str) -> Vec<&str> {
-        let Some(texts) = self.texts.as_ref().filter(|texts| !texts.is_empty()) else {
-            return Vec::new();
-        };
-        let name = caseless::fold(name);
-        let occurs = |text: &&str| {
-            if text.len() < MIN_SECRET_BYTES { *text == name } else { name.contains(text) }
-        };
-        let found: Vec<&str> = texts.iter().map(String::as_str).filter(occurs).collect();
-        found
-            .iter()
-            .copied()
-            .filter(|text| {
-                !text.contains('/')
-                    || !found.iter().any(|other| other != text && text.contains(other))
-            })
-            .collect()
+    /// Masks the secrets in content or in a message.
+    pub(super) fn mask(&self, text: &str) -> String {
+        caseless::replace(text, secrets_in(text, self.texts.as_deref().unwrap_or_default()), MASK)
     }
 
-    pub(super) fn mask(&self, name: &str) -> String {
-        caseless::replace(name, self.secrets_in(name), MASK)
+    /// Masks the secrets from which a name may be derived.
+    pub(super) fn mask_name(&self, name: &str) -> String {
+        caseless::replace(name, secrets_in(name, &self.in_names), MASK)
     }
 
     /// Returns true if `piece` is a substring of a secret.
@@ -85,7 +88,8 @@ impl TaskSecrets {
 
     /// Returns the components of a path from the first to the last that overlaps a secret.
     pub(super) fn secret_components_in(&self, path: &str) -> Option<String> {
-        let secrets = self.secrets_in(path).into_iter().map(|secret| secret.trim_matches('/'));
+        let secrets =
+            secrets_in(path, &self.in_names).into_iter().map(|secret| secret.trim_matches('/'));
         let ranges = caseless::find(path, secrets);
         let (start, end) = (ranges.first()?.start, ranges.last()?.end);
         let start = path[..start].rfind('/').map_or(0, |slash| slash + 1);
@@ -186,6 +190,15 @@ mod tests {
         );
         assert_eq!(secrets.secret_components_in("/srv/xab/cd==").as_deref(), Some("xab/cd=="));
         assert_eq!(secrets.secret_components_in("/srv/other"), None);
+    }
+
+    #[test]
+    fn a_name_that_only_resembles_a_secret_is_kept() {
+        let secrets = Secrets::new(["postgres"].into_iter(), false).with_in_names([].into_iter());
+        let secrets = TaskSecrets::from(secrets);
+        assert_eq!(secrets.mask_name("/etc/postgres/login"), "/etc/postgres/login");
+        assert_eq!(secrets.secret_components_in("/etc/postgres/login"), None);
+        assert_eq!(secrets.mask("password = postgres"), "password = (sensitive)");
     }
 
     #[test]

@@ -318,7 +318,7 @@ impl TrackedTask {
             if !is_part {
                 environment_values.remove_revealed_by(&finding.name);
             }
-            finding.name = secrets.mask(&finding.name);
+            finding.name = secrets.mask_name(&finding.name);
             declaration.findings.push(finding);
         }
         let declares_nothing = is_read_only

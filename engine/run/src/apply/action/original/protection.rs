@@ -57,6 +57,7 @@ pub(super) async fn guard(
     if response.changes.is_empty() {
         let (_, secrets) = render_environment(ctx, scope)?;
         Redactor::for_task(args, &secrets, ctx.run.templates.vault())
+            .with_known(ctx.run.host_secrets.sent_to(ctx.host))
             .redact_response(&mut response);
         let mut result = result_from_response(response, delegate);
         result.returns.shift_remove("invocation");

@@ -245,7 +245,8 @@ impl Run {
                 .iter()
                 .filter(|orphan| orphan.has_secret_name())
                 .map(|orphan| &orphan.change_name);
-            let redactor = Arc::new(Redactor::for_names(secrets.iter().chain(secret_names)));
+            let redactor = Redactor::for_names(secrets.iter().chain(secret_names));
+            let redactor = Arc::new(redactor.with_known(self.host_secrets.sent_to(host)));
             results.push(LedgerOrphans {
                 last_commit: last_success.and_then(|run| run.commit.clone()),
                 login,

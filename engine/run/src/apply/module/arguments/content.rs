@@ -7,7 +7,7 @@ use super::{argument_diagnostic, directory, string_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::module::ContentDisplay;
 use crate::apply::module::placeholder::is_public_content;
-use crate::apply::run::redaction::with_kubernetes_secrets_marked;
+use crate::apply::run::secret_arguments::with_kubernetes_secrets_marked;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned::PathLookup;
@@ -286,6 +286,7 @@ impl Uploader<'_> {
             let size = content.len() as u64;
             return Ok((contents.store(content), size));
         }
+        self.any_encrypted |= self.ctx.run.templates.vault().is_secret_output_file(path);
         if let Some(content) = read
             && !(self.decrypt && language::vault::is_encrypted(content))
         {
@@ -332,6 +333,7 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
         let Some(text) = partial_text else { return Ok(ModuleCall::Unknown(cause.to_string())) };
         if text.has(Gap::Secret) {
             mark_content_secret("copy", &mut args);
+            display.redacted = Some(text.clone());
         }
         display.placeholder_cause = Some(cause.into());
         rendered = text.to_string().into();

@@ -46,6 +46,7 @@ impl ModuleCall<'_> {
             .map(|record| Encoded::new(&ctx.task_source(scope, &record.host, &args, &environment)));
         let secrets = if record.as_ref().is_some_and(|record| record.secret) {
             Secrets::new(decisions.redactor.secret_strings(), scope.hidden)
+                .with_in_names(decisions.redactor.secret_strings_in_names())
         } else {
             Secrets::default()
         };

@@ -4,6 +4,7 @@
 use super::ModuleCall;
 use crate::apply::context::calls;
 use crate::apply::module::check_mode::{is_only_checked, may_change_host};
+use crate::apply::module::controller_files;
 use crate::apply::module::environment::{EnvironmentVariables, render_environment};
 use crate::apply::module::{ContentDisplay, http, journal, revert_after};
 use crate::apply::run::redaction::Redactor;
@@ -144,6 +145,9 @@ impl<'a> ModuleCall<'a> {
         let has_secrets = scope.hidden
             || placeholder_cause.is_some_and(Value::has_secret)
             || args.values().any(Value::has_secret);
+        if has_secrets || args.contains_key("_secret") {
+            controller_files::record_secret_destination(ctx, target, module, args);
+        }
         Ok((
             Decisions { mode, reach, declaration, recording_host, planning, has_secrets, redactor },
             Settings { timeout_seconds, targets, environment, record, rollback_timer },
@@ -211,7 +215,8 @@ impl<'a> ModuleCall<'a> {
     /// are left out, because they may legitimately appear elsewhere.
     fn register_secrets(&self, args: &Map, environment_secrets: &[Value]) -> Arc<Redactor> {
         let (ctx, vault) = (self.ctx, self.ctx.run.templates.vault());
-        let redactor = Arc::new(Redactor::for_task(args, environment_secrets, vault));
+        let redactor = Redactor::for_task(args, environment_secrets, vault);
+        let redactor = Arc::new(redactor.with_known(ctx.run.host_secrets.sent_to(ctx.host)));
         let values = || args.values().chain(environment_secrets);
         if !self.scope.hidden && values().any(Value::has_secret) {
             let parts = Redactor::for_secret_parts(values(), vault);

@@ -55,7 +55,8 @@ pub fn begin_undo_recording(
 pub fn record_task_context(host: &mut Host, request: &Request) {
     let Some(capture) = host.memory.agent.get_mut::<Capture>() else { return };
     let handlers = request.notifications.handlers.iter();
-    capture.handlers = handlers.map(|pending| capture.secrets.mask(&pending.handler)).collect();
+    capture.handlers =
+        handlers.map(|pending| capture.secrets.mask_name(&pending.handler)).collect();
     capture.is_task = request.recording.task.is_some();
     if request.secrecy.has_secrets {
         let secrets = capture.secrets.clone();
@@ -193,7 +194,7 @@ impl Host {
             return;
         }
         let source = source.canonicalize().unwrap_or_else(|_| source.to_owned());
-        let name = capture.secrets.mask(&Resource::of_path(&source).id.name);
+        let name = capture.secrets.mask_name(&Resource::of_path(&source).id.name);
         let (path, stamp) = (Resource::new(Kind::File, name), size_and_mtime(&source));
         capture.sources.push(CopySource { path, stamp });
     }
@@ -205,7 +206,7 @@ impl Host {
         let Some(capture) = self.memory.agent.get_mut::<Capture>() else { return };
         if self.live {
             let data = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
-            let name = capture.secrets.mask(&Resource::of_path(&data).id.name);
+            let name = capture.secrets.mask_name(&Resource::of_path(&data).id.name);
             capture.dependent_data.push(Resource::new(Kind::File, name));
         }
     }

@@ -145,13 +145,14 @@ impl Recorder<'_> {
     }
 
     fn add_irreversible(&mut self, label: &str, reason: &str) {
-        let [label, reason] = [label, reason].map(|text| self.capture.secrets.mask(text));
+        let secrets = &self.capture.secrets;
+        let (label, reason) = (secrets.mask_name(label), secrets.mask(reason));
         self.append(&Record::Irreversible { label, reason });
     }
 
     fn add_unrecorded_path(&mut self, label: &str, reason: &str) {
         self.append(&Record::UnrecordedPath(UnrecordedPath {
-            label: self.capture.secrets.mask(label),
+            label: self.capture.secrets.mask_name(label),
             reason: reason.to_owned(),
             handlers: self.capture.handlers.clone(),
         }));
@@ -170,12 +171,16 @@ impl Recorder<'_> {
     fn check_no_secrets(&mut self, resource: &Resource, state: &State) -> bool {
         let label = resource.label();
         let secrets = &self.capture.secrets;
-        let is_secret = |text: &String| secrets.mask(text) != *text;
         // Digests and numbers match a short secret only by chance.
-        let texts = state.iter().flatten().filter(|(name, _)| {
-            matches!(name.as_str(), "target" | "comment" | "home" | "source" | "options" | "value")
-        });
-        let is_public = !is_secret(&label) && !texts.map(|(_, text)| text).any(is_secret);
+        let is_secret = |(name, text): (&String, &String)| match name.as_str() {
+            "target" | "comment" | "home" | "source" | "options" => {
+                secrets.mask_name(text) != *text
+            }
+            "value" => secrets.mask(text) != *text,
+            _ => false,
+        };
+        let is_public =
+            secrets.mask_name(&label) == label && !state.iter().flatten().any(is_secret);
         if !is_public {
             self.add_irreversible(&label, "its name or value contains a secret");
         }

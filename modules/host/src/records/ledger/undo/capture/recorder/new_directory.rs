@@ -63,7 +63,7 @@ impl Recorder<'_> {
             .map(|(name, digest)| (Resource::of_path(name).id.name, (*digest).to_owned()))
             .filter(|(name, _)| {
                 let label = Resource::new(Kind::File, [path.as_str(), name].concat()).label();
-                self.capture.secrets.mask(&label) == label
+                self.capture.secrets.mask_name(&label) == label
             })
             .collect();
         self.capture.new_directory = NewDirectory { path, unlogged, ..NewDirectory::default() };
