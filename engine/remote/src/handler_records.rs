@@ -35,7 +35,13 @@ impl Remotes {
     /// Makes this run responsible for clearing a leftover handler.
     #[doc(hidden)]
     pub fn take_over_handler(&self, handler: &PendingHandler) {
-        self.shared.pending_handlers.take_over(handler);
+        self.shared.pending_handlers.set_leftover(handler, false);
+    }
+
+    /// Reverts `take_over_handler`.
+    #[doc(hidden)]
+    pub fn give_back_handler(&self, handler: &PendingHandler) {
+        self.shared.pending_handlers.set_leftover(handler, true);
     }
 
     /// Like `mark_handlers_run`, but keeps the leftovers that this run has not taken over, except

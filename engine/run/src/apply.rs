@@ -129,7 +129,6 @@ impl Run {
                 }
             }
         }
-        self.warn_about_unmatched_targets();
         if self.options.requires_hosts
             && !self.mode.is_offline()
             && self.progress.counts().is_empty()
@@ -152,12 +151,15 @@ impl Run {
         self.records.source.set_playbooks(self.options.project.as_deref(), paths, plays);
     }
 
-    /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it
-    /// after all plays.
+    /// Returns an error if `--start-at-task` or `--target` matched nothing and the run was not
+    /// stopped. Call it after all plays.
     pub fn unmatched_start_at_error(&self) -> Option<Diagnostic> {
-        let name = language::locks::lock(&self.selection.start_at)
-            .clone()
-            .filter(|_| !self.is_stopped())?;
+        if self.is_stopped() {
+            return None;
+        }
+        let Some(name) = language::locks::lock(&self.selection.start_at).clone() else {
+            return self.unmatched_target_error();
+        };
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));
         let error = error.hint("`--start-at-task` finds tasks by their `name`, also with `*`, but not tasks loaded by `include_…`");
         let message = format!(

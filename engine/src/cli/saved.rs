@@ -25,6 +25,7 @@ use plan::fingerprint::Fingerprinter;
 use plan::hidden_values::{HiddenValues, Source};
 use plan::saved::{ExtraVarsSource, Extras, FORMAT, PlanOptions, SavedPlan, VERSION};
 use plan::staleness;
+use report::live::ProgressDisplay;
 use run::apply::UndoScope;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -252,16 +253,39 @@ pub(super) fn validate(
         .map_err(|error| vec![stale_error("is damaged").note(error.to_string())])?;
     let key = format!("{} {content}", saved.key);
     let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
+    let recorder = Recorder::comparable_with(&annotations);
+    let saved_undo = annotations.undo.take();
+    enter_plan_directory(path, &saved.command);
+    let fingerprinter = Arc::new(
+        Fingerprinter::new(saved.key.as_str())
+            .with_clone_root(saved.command.root.as_ref().map(|_| checkout_root())),
+    );
+    let open_session = || {
+        let (hosts, playbook, connection) =
+            restore_options(&saved.command, hosts, playbook, connection, &fingerprinter)?;
+        if saved_undo.is_some() && playbook.playbooks.is_empty() {
+            Session::for_project(&hosts, &playbook, &connection)
+        } else {
+            Session::open(&hosts, &playbook, &connection, true)
+        }
+    };
     if let Some(applied_at) = saved.applied.as_ref().filter(|_| !resumes) {
+        if extras.is_fully_applied {
+            // Only the hosts know whether it has been undone since.
+            let run = open_session()?.new_run(false, Arc::new(ProgressDisplay::new(0, true)))?;
+            runtime()?.block_on(async {
+                let hosts = saved.plan.hosts();
+                let check_result = run.require_unapplied_plan(&reviewed, hosts.into_iter()).await;
+                run.remotes.close().await;
+                check_result
+            })?;
+        }
         return Err(vec![reviewed.already_applied_error(
             applied_at,
             saved.applied_by.as_deref().unwrap_or_default(),
             extras.is_fully_applied,
         )]);
     }
-    let recorder = Recorder::comparable_with(&annotations);
-    let saved_undo = annotations.undo.take();
-    enter_plan_directory(path, &saved.command);
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
         let all_are_missing =
@@ -276,19 +300,9 @@ pub(super) fn validate(
         };
         return Err(vec![error.hint(hint)]);
     }
-    let fingerprinter = Arc::new(
-        Fingerprinter::new(saved.key.as_str())
-            .with_clone_root(saved.command.root.as_ref().map(|_| checkout_root())),
-    );
     let has_new_sensitive_variables =
         playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
-    let (hosts, playbook, connection) =
-        restore_options(&saved.command, hosts, playbook, connection, &fingerprinter)?;
-    let mut session = if saved_undo.is_some() && playbook.playbooks.is_empty() {
-        Session::for_project(&hosts, &playbook, &connection)?
-    } else {
-        Session::open(&hosts, &playbook, &connection, true)?
-    };
+    let mut session = open_session()?;
     require_same_core_version(path, annotations.ansible_core.as_deref())?;
     let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
     // The new plan is only compared, so it need not record what tasks would be allowed.

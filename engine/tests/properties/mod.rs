@@ -13,6 +13,7 @@ mod playbook;
 mod pruning;
 mod tampering;
 mod undoing;
+mod work_left;
 
 use crate::support::launcher;
 use playbook::{Rng, generate};

@@ -134,10 +134,10 @@ fn no_source_reaches_the_output_or_log_of_ansible_playbook() {
 #[test]
 fn no_source_reaches_the_metrics_or_logs_of_a_scheduled_job() {
     let project = project();
-    project.write(
-        "jobs.yaml",
-        format!("jobs:\n  - {{name: site, every: 1h, run: apply --yes -v {OPTIONS}}}\n"),
-    );
+    project.run(0, &format!("apply --yes {OPTIONS}"));
+    project.write("out/file", "token = c4nary-file-edited\n");
+    let job = |name: &str, line: String| format!("  - {{name: {name}, every: 1h, run: {line}}}\n");
+    project.write("jobs.yaml", format!("jobs:\n{}", job("drift", format!("drift -v {RECORDS}"))));
     let root = project.path("");
     let mut command = launcher::isolated(&root, &root, root.join(".state"));
     command.args(["serve", "jobs.yaml", "--listen", "127.0.0.1:0"]);

@@ -15,7 +15,7 @@ pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
 pub use crate::processes::session::enter_session;
 pub use crate::records::ledger::adoption::{Adoption, matches_label};
-pub use crate::records::ledger::drift::{DriftScope, UndeclaredAccess};
+pub use crate::records::ledger::drift::{DriftScope, Leftover};
 pub use crate::records::ledger::environment_values::{
     EnvironmentValues, SESSION_VARIABLES, is_credential_variable,
 };
@@ -32,6 +32,7 @@ pub use crate::records::ledger::precondition::Precondition;
 pub use crate::records::ledger::queries::ledger_query;
 pub use crate::records::ledger::report::covers_orphan;
 pub use crate::records::ledger::revoked::RevokedAccess;
+pub use crate::records::ledger::run_changes::RunChanges;
 pub use crate::records::ledger::run_log::handle_ledger_request;
 pub use crate::records::ledger::run_numbers::{clock, number_from_time};
 pub use crate::records::ledger::scope::RunScope;
@@ -40,6 +41,7 @@ pub use crate::records::ledger::source::{InventoryId, Stage, TaskSource};
 pub use crate::records::ledger::storage::task_owners;
 pub use crate::records::ledger::summary::{DeploymentSummary, PartSummary};
 pub use crate::records::ledger::tracker::tracked_task;
+pub use crate::records::ledger::trees::Tree;
 pub use crate::records::ledger::undo::capture::{
     begin_undo_recording, end_undo_recording, record_task_context,
 };

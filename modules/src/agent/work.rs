@@ -297,8 +297,17 @@ fn is_still_valid(
             .iter()
             .any(|resource| (&resource.kind, &resource.name) == (&change.kind, &change.name))
     };
-    plan_result.is_err()
-        || !changes.iter().any(|change| change.is_persistent() && needs_recheck(change))
+    // Some tasks change an attribute in every run, as a password hash with a random salt does. If
+    // the step has made that change before, the difference proves nothing.
+    let is_repeated = |change: &Change| {
+        change.action == protocol::change::Action::Update
+            && !change.fields.iter().any(|field| matches!(&*field.name, "state" | "enabled"))
+            && (finished.response.changes.iter())
+                .any(|made| (&made.kind, &made.name) == (&change.kind, &change.name))
+    };
+    let is_undone =
+        |change: &Change| change.is_persistent() && needs_recheck(change) && !is_repeated(change);
+    plan_result.is_err() || !changes.iter().any(is_undone)
 }
 
 /// Runs a request, and returns its response with its journal and ledger records. With

@@ -152,7 +152,10 @@ pub(crate) async fn dispatch(
             Ok(result)
         }
         "fail" => debug_and_fail::fail(ctx, &args),
-        "set_fact" => facts::set_fact(ctx, scope, args),
+        "set_fact" => {
+            ctx.classify_set_variables(scope);
+            facts::set_fact(ctx, scope, args)
+        }
         "include_vars" => include_vars::include_vars(ctx, scope, &args),
         "validate_argument_spec" => argument_spec::validate(ctx, scope, &args),
         "add_host" => add_host::add_host(ctx, scope, args),

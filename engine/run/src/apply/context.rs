@@ -12,6 +12,7 @@ pub(crate) mod probes;
 pub(crate) mod results;
 pub(crate) mod review;
 pub(crate) mod selection;
+mod switches;
 
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
@@ -67,6 +68,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) last_item_scope: std::sync::Mutex<Option<HostScope>>,
     /// The arguments of the last attempt, kept if a `rescue` may need them.
     pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
+    /// True if a false condition of the task or an item depends only on the project's settings.
+    pub(crate) is_switched_off: std::sync::atomic::AtomicBool,
     /// The redactor of the latest action, which knows its public arguments.
     pub(crate) latest_redactor: std::sync::Mutex<Option<Arc<Redactor>>>,
     /// Held while sending an item, so that the host receives items in order.
@@ -150,6 +153,7 @@ impl<'a> TaskContext<'a> {
             finished_items: Arc::default(),
             last_item_scope: std::sync::Mutex::default(),
             rendered_arguments: std::sync::Mutex::default(),
+            is_switched_off: false.into(),
             latest_redactor: std::sync::Mutex::default(),
             send_lock: Mutex::default(),
             items_run_sequentially: AtomicBool::new(false),

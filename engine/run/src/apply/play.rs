@@ -509,6 +509,7 @@ fn compile(
         has_former_host: AtomicBool::new(false),
         play_number: occurrence.number,
         failed_earlier,
+        inherited_handlers: Mutex::default(),
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),
         settled_includes: Mutex::default(),

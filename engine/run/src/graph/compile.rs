@@ -9,6 +9,7 @@ pub(crate) mod include_search;
 mod recovery;
 mod roles;
 mod unknown_tags;
+mod unrecorded_tasks;
 
 use super::tags::Selection;
 use super::{Context, Step, StepKind};
@@ -54,6 +55,7 @@ pub struct Compiler {
     next_id: AtomicU32,
     /// Collects tags until `unknown_tag_warnings` is called. `None` if the selection names no tag.
     tag_survey: Mutex<Option<TagSurvey>>,
+    task_survey: Mutex<unrecorded_tasks::TaskSurvey>,
 }
 
 /// One of a play's handlers, which are listed in execution order.
@@ -81,6 +83,7 @@ impl Compiler {
         Compiler {
             loader,
             templates,
+            task_survey: Mutex::default(),
             tag_survey: Mutex::new(has_explicit_tags.then(TagSurvey::default)),
             selection,
             left_out: Mutex::default(),

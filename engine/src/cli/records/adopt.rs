@@ -33,9 +33,9 @@ pub(super) struct Adopt {
 
 /// Decide about the resources that `engine drift` lists as work left
 ///
-/// A prune keeps a resource if it cannot tell whether the task was deleted or only skipped, and it
-/// keeps access that the project did not create. This command lists the matching resources, and
-/// asks for confirmation. It changes only the records.
+/// A prune keeps what it cannot remove, what the project did not create, and what a skipped task may
+/// still declare. This command lists the matching resources, and asks for confirmation.
+/// It changes only the records.
 #[derive(Debug, clap::Args)]
 pub(super) struct Settle {
     /// Keep the resources, and stop reporting them

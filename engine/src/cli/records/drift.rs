@@ -116,7 +116,7 @@ impl Drift {
                     self.format_unknown_hosts(unknown_hosts),
                     format_summary(&plan, &unverified, &work_left, has_diff_lines),
                 )));
-                print(&format_work_left(&work_left));
+                print(&format_work_left(&work_left, session.verbosity > 0));
                 print(&wrap::for_stdout(&unchecked));
             }
             Format::Json => {
@@ -296,10 +296,11 @@ fn format_summary(
 }
 
 /// Lists what earlier runs have left to do, with the hosts that each line applies to.
-fn format_work_left(work_left: &[WorkLeft]) -> String {
+fn format_work_left(work_left: &[WorkLeft], lists_all: bool) -> String {
     let mut hosts_by_message: IndexMap<(&str, &[String]), IndexSet<&str>> = IndexMap::new();
     for work in work_left {
-        hosts_by_message.entry((&work.message, &work.hints)).or_default().insert(&work.host);
+        let message = work.summary.as_ref().filter(|_| !lists_all).unwrap_or(&work.message);
+        hosts_by_message.entry((message, &work.hints)).or_default().insert(&work.host);
     }
     let line = |((message, hints), hosts): ((&str, &[String]), IndexSet<&str>)| {
         let hosts = text::format_hosts(&Vec::from_iter(hosts));

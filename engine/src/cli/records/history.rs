@@ -103,8 +103,8 @@ fn is_destroy(run: &Run, ledgers: &[UserLedger]) -> bool {
     generations.any(|generation| generation.id == run.id && generation.is_destroy)
 }
 
-/// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds the
-/// tasks that each run last applied.
+/// Formats the history of hosts as text, grouping hosts with the same runs. `lists_tasks` adds
+/// what each run has changed.
 fn format_history(
     histories: &[(String, Vec<UserLedger>)],
     paint: Paint,
@@ -122,8 +122,31 @@ fn format_history(
     })
 }
 
-/// Formats a host's runs, one line each. `lists_tasks` adds below each run the resources and tasks
-/// that it was the last to apply.
+/// Returns the tasks with which a run has changed one user's resources, and those resources.
+fn changes_of(run: &Run, host: &str, ledger: &UserLedger) -> Vec<(String, String)> {
+    let Some(changes) = ledger.summary.changes.get(&run.id) else {
+        // An earlier release recorded only the last run that changed or first declared each task.
+        let tasks = ledger.content.ledger.tasks.iter();
+        let describe = |task: &protocol::ledger::Task| {
+            let labels = task.resources.iter().map(|it| format!("{} {}", it.kind, it.name));
+            (format!("{}, changed or adopted", task.name), labels.collect::<Vec<_>>().join(", "))
+        };
+        return tasks
+            .filter(|task| task.set == run.id && task.host == host)
+            .map(describe)
+            .collect();
+    };
+    let describe = |(task, labels, omitted): &(String, Vec<String>, usize)| {
+        let listed =
+            if labels.is_empty() { "no tracked resource".into() } else { labels.join(", ") };
+        (task.clone(), if *omitted > 0 { format!("{listed} and {omitted} more") } else { listed })
+    };
+    let omitted = (changes.omitted_tasks > 0)
+        .then(|| (format!("{} more tasks", changes.omitted_tasks), "…".to_owned()));
+    changes.tasks.iter().map(describe).chain(omitted).collect()
+}
+
+/// Formats a host's runs, one line each. `lists_tasks` adds below each run what it has changed.
 fn format_host_runs(
     host: &str,
     user_ledgers: &[UserLedger],
@@ -162,27 +185,11 @@ fn format_host_runs(
             escape_single_line(&run.by),
             count_labels.join(", ")
         );
-        // `set` is the run in which the task last changed something.
-        let tasks = user_ledgers
-            .iter()
-            .flat_map(|user_ledgers| &user_ledgers.content.ledger.tasks)
-            .filter(|task| lists_tasks && task.set == run.id && task.host == host);
-        for task in tasks {
-            let resources: Vec<String> = task
-                .resources
-                .iter()
-                .map(|resource| format!("{} {}", resource.kind, resource.name))
-                .collect();
-            let _ = writeln!(
-                out,
-                "      {}  {}",
-                escape_single_line(&resources.join(", ")),
-                paint.dim(&format!("# {}", escape_single_line(&task.name)))
-            );
+        let changes = user_ledgers.iter().filter(|_| lists_tasks);
+        for (task, resources) in changes.flat_map(|ledger| changes_of(run, host, ledger)) {
+            let task = paint.dim(&format!("# {}", escape_single_line(&task)));
+            let _ = writeln!(out, "      {}  {task}", escape_single_line(&resources));
         }
-    }
-    if rows.is_empty() {
-        let _ = writeln!(out, "  {}", paint.dim("nothing was applied"));
     }
     out
 }

@@ -277,8 +277,8 @@ pub(crate) struct PruneOptions {
     /// Maximum number of resources to delete per host
     ///
     /// By default the limit is a third of the host's managed resources, but at least 3 and at
-    /// most 10. A directory tree counts as one, and access is counted separately. The limit is checked
-    /// before the first change.
+    /// most 10. A tree that keeps most of its files counts as one. Access is counted separately, and
+    /// above 100, N covers it only with `--prune-only`. The limit is checked before the first change.
     #[arg(long, value_name = "N", requires = "prune")]
     prune_max: Option<usize>,
     /// Also uninstall packages when pruning

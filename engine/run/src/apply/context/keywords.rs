@@ -156,6 +156,9 @@ impl TaskContext<'_> {
     pub(crate) fn evaluate_when(&self, scope: &HostScope) -> Result<(Condition, Option<String>)> {
         let warn = |node: &Node, error: &Diagnostic| self.warn_of_later_error(node, scope, error);
         let (condition, source) = self.evaluate_in_order(&self.inherited.when, scope, warn)?;
+        if condition == Condition::False {
+            self.classify_false_condition(scope, source.as_deref());
+        }
         if condition != Condition::True || self.run.mode.is_apply() {
             return Ok((condition, source));
         }

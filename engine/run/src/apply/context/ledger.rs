@@ -70,6 +70,11 @@ impl TaskContext<'_> {
                 &self.task_info.name,
                 &self.task_info.place,
             );
+            if self.run.options.prune.is_some() {
+                let is_switched_off =
+                    self.is_switched_off.load(std::sync::atomic::Ordering::Relaxed);
+                *skip.is_switched_off.get_or_insert(false) |= is_switched_off;
+            }
             for item in items {
                 skip.add(self.task_info.id, self.describe_item(item, false));
                 item.iter().for_each(|item| skip.add_item_text(&item.redacted().to_string()));

@@ -10,7 +10,7 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
 use host::ledger::{DriftReport, Query, TaskDrift};
-use host::unstable::{DriftScope, Generation, UndeclaredAccess, matches_label};
+use host::unstable::{DriftScope, Generation, Leftover, matches_label};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
 use protocol::change::{Action, Change, ResourcePattern};
@@ -214,43 +214,22 @@ impl Run {
                 .map(|task| task.project.as_str())
                 .collect();
             work.extend(work_left::undone_runs(record, &drifted_projects, self.inventory_id()));
-            let due = reports.iter().flat_map(|report| &report.due_removals).map(|resource| {
-                (resource, WorkKind::Removal, "is no longer declared, but still exists")
-            });
-            let undecided = reports.iter().flat_map(|report| &report.undecided).map(|resource| {
-                (
-                    resource,
-                    WorkKind::Undecided,
-                    "may no longer be declared; see `engine project settle`",
-                )
-            });
-            for ((kind, name), work_kind, state) in due.chain(undecided) {
-                let label = format!("{kind} {name}");
-                if !is_ignored(&label) {
-                    let message = format!("{label} {state}");
-                    work.push(WorkLeft::new(&record.host, work_kind, message));
-                }
-            }
             let declared: HashSet<_> =
                 reports.iter().flat_map(|report| &report.declared_access).collect();
-            work.extend(revocations.missed_by(record, &declared, self.inventory_id()));
-            for access in reports.iter().flat_map(|report| &report.undeclared_access) {
-                let UndeclaredAccess { id, label, project, is_created } = access;
-                if is_ignored(label) || declared.contains(id) || declared.contains(&*id.whole()) {
-                    continue;
-                }
-                let settle = self.settle_command(Some(project), std::slice::from_ref(label));
-                let removal = if *is_created {
-                    "to remove it, apply the playbook with `--prune`".to_owned()
-                } else {
-                    format!("to let the next prune remove it: `{settle} --drop`")
-                };
-                let message = format!("{label} is no longer declared, but still grants access");
-                work.push(WorkLeft {
-                    hints: vec![removal, format!("to keep it: `{settle} --keep`")],
-                    ..WorkLeft::new(&record.host, WorkKind::Access, message)
-                });
+            let is_undeclared =
+                |it: &&Leftover| !declared.contains(&it.id) && !declared.contains(&*it.id.whole());
+            let due = reports.iter().flat_map(|report| &report.due_removals);
+            let undecided = reports.iter().flat_map(|report| &report.undecided);
+            let access = reports.iter().flat_map(|report| &report.undeclared_access);
+            for (kind, mut leftovers) in [
+                (WorkKind::Removal, due.collect::<Vec<_>>()),
+                (WorkKind::Undecided, undecided.collect()),
+                (WorkKind::Access, access.filter(is_undeclared).collect()),
+            ] {
+                leftovers.retain(|leftover| !is_ignored(&leftover.label));
+                work.extend(self.describe_leftovers(&record.host, kind, &leftovers));
             }
+            work.extend(revocations.missed_by(record, &declared, self.inventory_id()));
             for gap in record.summaries().flat_map(|part| &part.gaps) {
                 let cause = if gap.run.is_some() {
                     "a run could not be recorded"
@@ -271,6 +250,45 @@ impl Run {
         }
         let records: Vec<&MachineRecord> = drifts.iter().map(|drift| &drift.record).collect();
         work.extend(work_left::older_commits(&records, project, self.inventory_id()));
+        work
+    }
+
+    /// Describes each resource. Many similar ones share their hints, and a line in a report.
+    fn describe_leftovers(&self, host: &str, kind: WorkKind, all: &[&Leftover]) -> Vec<WorkLeft> {
+        const MAX_SEPARATE_LINES: usize = 3;
+        let (state, state_of_many) = match kind {
+            WorkKind::Undecided => ("may no longer be declared", "may no longer be declared"),
+            WorkKind::Access => (
+                "is no longer declared, but still grants access",
+                "are no longer declared, but still grant access",
+            ),
+            _ => (
+                "is no longer declared, but still exists",
+                "are no longer declared, but still exist",
+            ),
+        };
+        let mut groups: indexmap::IndexMap<_, Vec<String>> = indexmap::IndexMap::new();
+        for Leftover { label, project, is_created, is_adoptable, .. } in all {
+            groups.entry((project, *is_created, *is_adoptable)).or_default().push(label.clone());
+        }
+        let mut work = Vec::new();
+        for ((project, is_created, is_adoptable), labels) in groups {
+            let is_many = labels.len() > MAX_SEPARATE_LINES;
+            let summary = is_many.then(|| {
+                let (first, rest) = labels.split_at(MAX_SEPARATE_LINES);
+                format!("{} and {} more {state_of_many}", first.join(", "), rest.len())
+            });
+            for label in &labels {
+                let named = if is_many { &labels[..] } else { std::slice::from_ref(label) };
+                let can_drop = is_adoptable || kind != WorkKind::Removal;
+                let mut hints = self.settle_hints(Some(project), named, can_drop);
+                if is_created && kind != WorkKind::Undecided {
+                    hints[0] = "to remove it, apply the playbook with `--prune`, which reports any reason to keep it".into();
+                }
+                let described = WorkLeft::new(host, kind, format!("{label} {state}"));
+                work.push(WorkLeft { hints, summary: summary.clone(), ..described });
+            }
+        }
         work
     }
 

@@ -37,6 +37,23 @@ impl Run {
         command
     }
 
+    /// Returns the two ways to end the report of these resources. `can_drop` is true if a prune can
+    /// remove them once they are settled.
+    pub(super) fn settle_hints(
+        &self,
+        project: Option<&str>,
+        labels: &[String],
+        can_drop: bool,
+    ) -> Vec<String> {
+        let settle = self.settle_command(project, labels);
+        let removal = if can_drop {
+            format!("to let the next prune remove it: `{settle} --drop`")
+        } else {
+            "to remove it, add a task with `state: absent`".to_owned()
+        };
+        vec![removal, format!("to keep it: `{settle} --keep`")]
+    }
+
     /// Renames a project in the hosts' ledgers, or removes it if `new_name` is `None`. Returns the
     /// number of its tasks on each host, summed over all users.
     pub fn rename_project<'a>(

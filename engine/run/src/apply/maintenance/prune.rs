@@ -50,10 +50,10 @@ struct HostPruner<'a> {
     host: &'a str,
     notifications: &'a Notifications,
     warnings: &'a GroupedWarnings,
-    /// The resources that are kept, grouped by reason.
+    /// The resources that stay without being work left, grouped by reason.
     kept: IndexMap<String, Vec<String>>,
-    /// The access that is kept although nothing declares it, with the reasons.
-    unrevoked: Vec<(String, String)>,
+    /// The resources that are work left, grouped by reason and by whether they can be adopted.
+    leftovers: IndexMap<(String, bool), Vec<String>>,
     /// The judgement of the orphans that no plan has approved.
     verdict: Option<decision::Verdict>,
     is_in_play: bool,
@@ -158,15 +158,14 @@ impl<'a> HostPruner<'a> {
         notifications: &'a Notifications,
         warnings: &'a GroupedWarnings,
     ) -> HostPruner<'a> {
-        let (kept, unrevoked) = (IndexMap::new(), Vec::new());
         HostPruner {
             run,
             options,
             host,
             notifications,
             warnings,
-            kept,
-            unrevoked,
+            kept: IndexMap::new(),
+            leftovers: IndexMap::new(),
             verdict: None,
             is_in_play: false,
         }
@@ -198,9 +197,11 @@ impl<'a> HostPruner<'a> {
         let orphans = ledgers.iter().flat_map(|ledger| &ledger.orphans);
         let unprotected = orphans.filter(|orphan| self.may_remove(orphan, &protection));
         self.warn_about_undecided(unprotected.clone().filter(|orphan| orphan.is_undecided));
+        // The last owner of a resource removes it if its creator was to.
         let due = unprotected.filter(|orphan| {
-            (orphan.is_created || orphan.is_undecided)
-                && orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent)
+            orphan.is_created
+                || orphan.is_undecided
+                || orphan.retention.as_ref().is_some_and(|kept| !kept.is_claimed)
         });
         self.run.pruning.with_host(self.host, |state| state.due.extend(due.cloned()));
         let mut only_revokes = false;
@@ -255,8 +256,9 @@ impl<'a> HostPruner<'a> {
         for orphan in &ledger.orphans {
             let task_pattern =
                 || protected_tasks.get(&orphan.task).copied().filter(|_| orphan.is_companion);
-            if let Some(pattern) =
-                pattern_for(orphan).or_else(task_pattern).filter(|_| orphan.retention.is_none())
+            if let Some(pattern) = pattern_for(orphan)
+                .or_else(task_pattern)
+                .filter(|_| orphan.retention.is_none() || !self.run.is_destroy())
             {
                 self.record_kept(
                     &ledger.redactor,
@@ -473,19 +475,19 @@ impl<'a> HostPruner<'a> {
         }
     }
 
-    /// Records why an undeclared resource is not removed. An empty reason is not reported, and a
-    /// directory is reported only by the first prune.
+    /// Records why a resource stays that is no work left. An empty reason is not reported.
     fn record_kept(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
-        if !reason.is_empty() && (self.run.is_destroy() || !orphan.is_kept_directory()) {
+        if !reason.is_empty() {
             self.kept.entry(redactor.redact_text(reason)).or_default().push(orphan.label.clone());
         }
     }
 
-    /// Records a kept resource that nothing declares. If it is access, the prune is incomplete.
+    /// Records why a resource stays that nothing declares.
     fn record_leftover(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
-        let is_temporary = orphan.retention.as_ref().is_none_or(|kept| !kept.is_permanent);
-        if orphan.is_access() && is_temporary && !reason.is_empty() && !self.run.is_destroy() {
-            self.unrevoked.push((orphan.label.clone(), redactor.redact_text(reason)));
+        let is_requested = self.options.packages || !orphan.is_package();
+        if orphan.is_work_left(reason) && is_requested && !self.run.is_destroy() {
+            let group = (redactor.redact_text(reason), orphan.is_adoptable());
+            self.leftovers.entry(group).or_default().push(orphan.label.clone());
         } else {
             self.record_kept(redactor, orphan, reason);
         }
@@ -540,50 +542,35 @@ impl<'a> HostPruner<'a> {
     }
 
     fn warn_about_undecided<'o>(&self, orphans: impl Iterator<Item = &'o Orphan>) {
-        let is_skipped =
-            |orphan: &&Orphan| orphan.retention.as_ref().is_some_and(|kept| kept.is_claimed);
-        let (skipped, existing): (Vec<_>, Vec<_>) = orphans.partition(is_skipped);
+        let labels: Vec<String> = orphans.map(|orphan| orphan.label.clone()).collect();
         // The apply knows the tasks that a plan does not.
         let is_known = self.run.pruning.with_host(self.host, |state| state.unknown_tasks == 0);
-        let skipped = if is_known { skipped } else { Vec::new() };
-        for orphans in [skipped, existing].iter().filter(|orphans| !orphans.is_empty()) {
-            self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
-            let labels: Vec<String> = orphans.iter().map(|orphan| orphan.label.clone()).collect();
+        if is_known && !labels.is_empty() {
             let (listed, _) = self.format_labels(&labels);
-            let text = if is_skipped(&orphans[0]) {
-                format!(
-                    "the prune is incomplete: a skipped or moved task may still declare {listed}"
-                )
-            } else {
-                format!("access is not revoked, because this project did not create it: {listed}")
-            };
-            let settle = self.run.settle_command(self.run.options.project.as_deref(), &labels);
-            let hints = vec![
-                format!("to let the next prune remove it: `{settle} --drop`"),
-                format!("to keep it: `{settle} --keep`"),
-            ];
-            self.warnings.add_with_hints(self.host, text, hints);
+            let text = format!("a skipped or moved task may still declare {listed}");
+            self.warn_about_work_left(&text, &labels, true);
         }
     }
 
+    /// Every warning about a resource is work left, until the resource is removed or settled.
+    fn warn_about_work_left(&self, text: &str, labels: &[String], can_drop: bool) {
+        self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
+        let hints = self.run.settle_hints(self.run.options.project.as_deref(), labels, can_drop);
+        self.warnings.add_with_hints(self.host, format!("the prune is incomplete: {text}"), hints);
+    }
+
     fn warn_about_kept_resources(&self) {
-        for (label, reason) in &self.unrevoked {
-            self.run.pruning.has_undecided.store(true, Ordering::Relaxed);
-            let project = self.run.options.project.as_deref();
-            let settle = self.run.settle_command(project, std::slice::from_ref(label));
-            let hints = vec![
-                "to revoke it, add a task with `state: absent`".to_owned(),
-                format!("to keep it: `{settle} --keep`"),
-            ];
-            let text = format!("access is not revoked: {label} is kept, because {reason}");
-            self.warnings.add_with_hints(self.host, text, hints);
+        let describe = |labels: &[String], reason: &str| match self.format_labels(labels) {
+            (labels, 1) => format!("{labels} is no longer declared but is kept: {reason}"),
+            (labels, _) => format!("{labels} are no longer declared but are kept: {reason}"),
+        };
+        for ((reason, is_adoptable), labels) in &self.leftovers {
+            self.warn_about_work_left(&describe(labels, reason), labels, *is_adoptable);
         }
-        for (reason, labels) in &self.kept {
-            let warning = match self.format_labels(labels) {
-                (labels, 1) => format!("{labels} is no longer declared but is kept: {reason}"),
-                (labels, _) => format!("{labels} are no longer declared but are kept: {reason}"),
-            };
-            self.warnings.add(self.host, warning);
+        if self.run.is_destroy() || self.run.fleet.options.verbosity > 0 {
+            for (reason, labels) in &self.kept {
+                self.warnings.add(self.host, describe(labels, reason));
+            }
         }
     }
 

@@ -11,6 +11,7 @@ use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
+use crate::apply::run::records::undo::CHANGED_PASSWORD_REASON;
 use crate::apply::run::records::undo::{UndoScope, UndoTarget};
 use crate::apply::task::statistics;
 use crate::vars::HostScope;
@@ -32,6 +33,7 @@ use protocol::wire::{Completion, Permission};
 use remote::unstable::run_request;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 /// The number of resources that are named for each reason, unless `-v` is given.
@@ -142,6 +144,10 @@ impl Run {
         }
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
+        let mut irreversible = histories.iter().flat_map(|it| it.irreversible_changes(&runs));
+        if irreversible.any(|(_, reason)| reason == CHANGED_PASSWORD_REASON) {
+            undo.keeps_new_password.store(true, Ordering::Relaxed);
+        }
         self.list_omitted_hosts(undo, &histories, &runs);
         if target == UndoTarget::LastApply {
             timeline::require_no_later_sibling(&histories, &runs)?;
@@ -245,8 +251,17 @@ impl<'a> HostUndo<'a> {
             self.context.keep_revocations();
         }
         let Some(holds) = self.find_holds().await else { return false };
+        let splits_secret = self.undo.keeps_new_password.load(Ordering::Relaxed)
+            && !holds.restored_secrets().is_empty();
+        if splits_secret {
+            let reason = "the previous secret would no longer match the changed password, so services may fail to log in";
+            let labels =
+                holds.restored_secrets().iter().map(|label| format!("the login in {label}"));
+            self.not_undone.entry(reason.to_owned()).or_default().extend(labels);
+        }
         if self.undo.is_unattended
             && (holds.is_partial()
+                || splits_secret
                 || self.history.lacks_data(self.run_ids)
                 || self.undo.unrecorded_hosts.contains(&self.history.host))
         {

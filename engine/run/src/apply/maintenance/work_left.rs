@@ -22,11 +22,14 @@ pub struct WorkLeft {
     /// The command for each choice.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub hints: Vec<String>,
+    /// The description of this entry together with many similar ones.
+    #[serde(skip)]
+    pub summary: Option<String>,
 }
 
 impl WorkLeft {
     pub(super) fn new(host: &str, kind: WorkKind, message: String) -> WorkLeft {
-        WorkLeft { host: host.to_owned(), kind, message, hints: Vec::new() }
+        WorkLeft { host: host.to_owned(), kind, message, hints: Vec::new(), summary: None }
     }
 }
 

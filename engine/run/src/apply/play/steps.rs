@@ -212,6 +212,9 @@ impl Batch {
                     for host in
                         for_hosts.iter().filter(|h| has_succeeded || !run.progress.has_failed(h))
                     {
+                        if status != Some(Status::Skipped) {
+                            self.record_handler_ran(run, host, *number);
+                        }
                         self.clear_pending_handler(run, host, *number).await;
                     }
                 }

@@ -42,6 +42,7 @@ pub(crate) struct Batch {
     /// earlier play.
     pub(crate) failed_earlier: Vec<String>,
     pub(crate) handlers: Mutex<HandlerTable>,
+    pub(crate) inherited_handlers: Mutex<leftover_handlers::InheritedHandlers>,
     /// Locates the tasks that notify handlers.
     pub(crate) outline: Mutex<PlayOutline>,
     /// The files and roles that hosts have requested, by step. Kept until all hosts have reached

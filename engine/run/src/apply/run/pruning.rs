@@ -73,7 +73,7 @@ pub(crate) struct Pruning {
     pub(crate) in_play: OnceLock<PruneInPlay>,
     /// The batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
-    /// True if a resource stays until the user decides about it.
+    /// True if the run leaves work that waits for the user.
     pub(crate) has_undecided: AtomicBool,
     /// What this plan has decided.
     pub(crate) decision: Mutex<PruneDecision>,
@@ -91,6 +91,8 @@ pub(crate) struct HostPruning {
     pub(crate) revocable: HashMap<ResourceId, bool>,
     /// In a plan, the number of tasks that count as skipped because they are known only after apply.
     pub(crate) unknown_tasks: usize,
+    /// The variables that `set_fact` has derived only from the project's settings.
+    pub(crate) settings: HashSet<String>,
     /// The orphans that are meant to be gone when the run ends.
     pub(crate) due: Vec<Orphan>,
     /// The removed orphans with handlers that their play did not define.

@@ -40,6 +40,8 @@ pub(crate) struct RunRecords {
     pub(crate) waits: waits::WaveWaits,
     /// The hosts on which a change has left no undo data.
     unrecorded_hosts: Mutex<std::collections::HashSet<String>>,
+    /// True if a task has replaced a password that an undo cannot restore.
+    pub(crate) has_changed_password: std::sync::atomic::AtomicBool,
     /// Announces on the message bus that the run is still active.
     pub(crate) heartbeat: tokio::sync::Mutex<Option<RunHeartbeat>>,
     /// The inputs of the run that this one has taken over.
@@ -66,6 +68,7 @@ impl RunRecords {
             keys: keys::KeyCache::default(),
             waits: waits::WaveWaits::default(),
             unrecorded_hosts: Default::default(),
+            has_changed_password: false.into(),
             heartbeat: tokio::sync::Mutex::default(),
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),

@@ -326,14 +326,17 @@ impl Redactor {
     /// Returns both sides of a text with only the secret words hidden, if the task has no secret and
     /// writes none.
     fn with_redacted_words(&self, field: &Field, public: &PublicText) -> Option<(Value, Value)> {
-        let (Value::Str(before), Value::Str(after)) = (&field.before, &field.after) else {
+        let (Value::Str(before), Value::Str(after)) =
+            (field.before.disclosed(), field.after.disclosed())
+        else {
             return None;
         };
         let redact = |text: &str| redact_words(text, self.find(text, Origin::Value, public));
-        let (shown_before, shown_after) = (redact(before), redact(after));
         let old_lines: HashSet<&str> = before.lines().collect();
-        let writes_secret = (after.lines().zip(shown_after.lines()))
-            .any(|(line, shown)| line != shown && !old_lines.contains(line));
+        let writes_secret = (after.lines().zip(redact(after).lines()))
+            .any(|(line, redacted)| line != redacted && !old_lines.contains(line));
+        let shown_before = redact(field.before.displayable_text()?);
+        let shown_after = redact(field.after.displayable_text()?);
         // A secret in Base64 is not one of the words.
         let is_complete = |shown: &str| !self.reveals_secret(shown, Origin::Value, public);
         (self.secrets.is_empty()
@@ -520,13 +523,13 @@ mod tests {
         let shown = |before: &str, after: &str| {
             let mut change =
                 Change::new(Action::Update, "file", "/a").field("content", before, after);
-            redactor_for(&serde_json::json!({"line": "b = production"}), &[])
+            redactor_for(&serde_json::json!({"line": "b=production"}), &[])
                 .redact_change(&mut change);
             change.fields[0].after.displayable_text().map(str::to_owned)
         };
         assert_eq!(
-            shown("a = production\n", "a = production\nb = production\n").as_deref(),
-            Some("a = (sensitive)\nb = production\n")
+            shown("a = production\n", "a = production\nb=production\n").as_deref(),
+            Some("a = (sensitive)\nb=production\n")
         );
         assert_eq!(shown("a = previous\n", "a = production\n"), None);
     }

@@ -87,21 +87,20 @@ pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<ResourcePa
 }
 
 impl Run {
-    /// Warns about targeted resources that no task manages.
-    pub(crate) fn warn_about_unmatched_targets(&self) {
+    /// Returns an error for a targeted resource that no task manages. A run that has not reached
+    /// every task cannot tell, and has its own exit code.
+    pub(crate) fn unmatched_target_error(&self) -> Option<Diagnostic> {
         let matched = lock(&self.selection.matched_targets);
-        for filter in &self.options.targets {
-            if filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource)) {
-                let warning = Diagnostic::input(format!(
-                    "`--target {}`: no task on {} manages this resource",
-                    filter.text,
-                    filter.hosts.join(", ")
-                ));
-                self.warn(
-                    warning.hint("write the resource as a plan shows it: `+ file /etc/motd`"),
-                );
-            }
-        }
+        let filter = self.options.targets.iter().find(|filter| {
+            filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource))
+                && !filter.hosts.iter().any(|host| self.progress.has_failed(host))
+        })?;
+        let error = Diagnostic::input(format!(
+            "`--target {}`: no task on {} manages this resource",
+            filter.text,
+            filter.hosts.join(", ")
+        ));
+        Some(error.hint("write the resource as a plan shows it: `+ file /etc/motd`"))
     }
 }
 

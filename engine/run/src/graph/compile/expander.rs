@@ -271,6 +271,7 @@ impl<'a> PlayExpander<'a> {
         filter_by_tags: bool,
     ) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
+        language::locks::lock(&self.compiler.task_survey).add(task, &context, self.play);
         if playbook::substitute::content_of(task).is_some() {
             // Its tasks may have any tags.
             self.push_step(StepKind::Task(task.clone()), context, outer);

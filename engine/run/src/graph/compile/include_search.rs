@@ -17,6 +17,8 @@ pub(crate) struct IncludeSearch<'a> {
     /// The `tags` keywords.
     pub(crate) tags: Vec<Node>,
     pub(crate) has_roles: bool,
+    /// True if a task may do something that no undo log covers.
+    pub(super) has_unrecorded_task: bool,
     /// False if an include depends on a variable, or a file could not be read.
     pub(crate) is_complete: bool,
 }
@@ -28,6 +30,7 @@ impl<'a> IncludeSearch<'a> {
             visited: HashSet::new(),
             tags: Vec::new(),
             has_roles: false,
+            has_unrecorded_task: false,
             is_complete: true,
         }
     }
@@ -37,9 +40,13 @@ impl<'a> IncludeSearch<'a> {
             match item {
                 Item::Task(task) => {
                     self.tags.extend(task.keywords.tags.iter().cloned());
+                    self.has_unrecorded_task |= super::unrecorded_tasks::is_unrecorded(task);
                     self.search_task(task, context, play);
                 }
-                Item::Block(block) => self.tags.extend(block.keywords.tags.iter().cloned()),
+                Item::Block(block) => {
+                    self.has_unrecorded_task |= super::unrecorded_tasks::delegates(&block.keywords);
+                    self.tags.extend(block.keywords.tags.iter().cloned());
+                }
             }
         }
     }

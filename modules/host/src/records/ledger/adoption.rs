@@ -37,7 +37,7 @@ pub fn matches_label(pattern: &ResourcePattern, label: &str) -> bool {
 
 /// Returns false for what prune keeps whoever owns it. Removing a line that replaced another would
 /// lose the setting altogether.
-fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
+pub(super) fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
     matches!(entry.origin, Origin::Existing | Origin::Unknown)
         && !entry.absent
         && !entry.is_reverted
@@ -79,6 +79,7 @@ impl Adoption {
                 deployment.undecided_ids().into_iter().cloned().collect();
             let access: HashSet<ResourceId> =
                 deployment.undeclared_access().into_iter().cloned().collect();
+            let due: HashSet<ResourceId> = deployment.due_ids().into_iter().cloned().collect();
             let is_own = |task: &TaskRecord| {
                 (deployment.project == self.owner.project || task.is_in_any(&self.scope.playbooks))
                     && !task.is_delegated()
@@ -94,13 +95,16 @@ impl Adoption {
             for (id, entry) in &mut deployment.resources {
                 let key = digest(format!("{id:?}"));
                 let label = format!("{} {}", entry.kind, entry.name);
-                let is_candidate = if self.settlement.is_some() {
-                    undecided.contains(id) || access.contains(id)
-                } else {
-                    is_adoptable(id, entry)
+                let is_open = undecided.contains(id) || access.contains(id);
+                let is_candidate = match self.settlement {
+                    Some(Verdict::Skipped) => is_open || due.contains(id),
+                    Some(_) => is_open || due.contains(id) && is_adoptable(id, entry),
+                    None => is_adoptable(id, entry),
                 };
                 if named.contains(id) && is_candidate && self.selects(&key, &label) {
-                    if self.settlement != Some(Verdict::Skipped) {
+                    if self.settlement != Some(Verdict::Skipped)
+                        && (is_adoptable(id, entry) || super::access::is_access(id, entry))
+                    {
                         entry.origin = Origin::Created;
                     }
                     adopted.insert(key, label);
@@ -117,7 +121,7 @@ impl Adoption {
                 deployment.tasks.retain(|task| !task.is_undecided || !task.claims.is_empty());
                 deployment.tasks.extend(settled);
                 if verdict == Verdict::Skipped {
-                    deployment.forget(&(&selected & &access));
+                    deployment.forget(&(&selected & &(&access | &due)));
                 }
             }
         }

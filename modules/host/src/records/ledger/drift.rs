@@ -13,7 +13,6 @@ use crate::Host;
 use indexmap::IndexSet;
 use protocol::change::Change;
 use protocol::messages::PendingHandler;
-use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::Failure;
 use serde::{Deserialize, Serialize};
@@ -48,18 +47,18 @@ pub struct DriftReport {
     pub conflicts: Vec<String>,
     /// Secrets that may appear in names.
     pub secrets: Vec<String>,
-    /// The kind and name of each resource that a prune was to remove, and that still exists.
+    /// The resources that a prune was to remove, and that still exist.
     #[doc(hidden)]
     #[serde(default)]
-    pub due_removals: Vec<(String, String)>,
-    /// The kind and name of each resource for which a prune could not tell whether it is declared.
+    pub due_removals: Vec<Leftover>,
+    /// The resources for which a prune could not tell whether they are declared.
     #[doc(hidden)]
     #[serde(default)]
-    pub undecided: Vec<(String, String)>,
+    pub undecided: Vec<Leftover>,
     /// The access that no task in this ledger declares any more.
     #[doc(hidden)]
     #[serde(default)]
-    pub undeclared_access: Vec<UndeclaredAccess>,
+    pub undeclared_access: Vec<Leftover>,
     /// The access that tasks in this ledger declare.
     #[doc(hidden)]
     #[serde(default, with = "super::ids")]
@@ -74,9 +73,9 @@ pub struct DriftReport {
     pub delegated: Vec<(BTreeSet<String>, BTreeSet<String>)>,
 }
 
-/// Access that still exists although its task is gone.
+/// A resource that still exists although its task is gone or skipped.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct UndeclaredAccess {
+pub struct Leftover {
     /// Its identity.
     #[serde(with = "super::ids")]
     pub id: ResourceId,
@@ -86,6 +85,8 @@ pub struct UndeclaredAccess {
     pub project: String,
     /// True if a prune may remove it.
     pub is_created: bool,
+    /// True if a prune keeps it only because the project did not create it.
+    pub is_adoptable: bool,
 }
 
 /// The differences in the resources of one task.
@@ -114,13 +115,14 @@ pub struct UncheckedTask {
     pub reason: String,
 }
 
-fn describe_access(deployment: &Deployment, id: &ResourceId) -> UndeclaredAccess {
+fn describe_leftover(deployment: &Deployment, id: &ResourceId) -> Leftover {
     let entry = &deployment.resources[id];
-    UndeclaredAccess {
+    Leftover {
         id: id.clone(),
         label: format!("{} {}", entry.kind, entry.name),
         project: deployment.project.clone(),
         is_created: entry.is_owned(),
+        is_adoptable: super::adoption::is_adoptable(id, entry),
     }
 }
 
@@ -169,7 +171,7 @@ impl Ledger {
                     (checked.undecided_ids(), PartIndexCache::default());
                 for (id, entry) in &checked.resources {
                     if undecided.contains(id) && containers.may_exist(host, &checked, id, entry) {
-                        report.undecided.push((entry.kind.clone(), entry.name.clone()));
+                        report.undecided.push(describe_leftover(&checked, id));
                     }
                 }
             }
@@ -183,8 +185,7 @@ impl Ledger {
             for id in original.declared_access().chain(original.undeclared_access()) {
                 if containers.may_exist(host, original, id, &original.resources[id]) {
                     // A prune takes the records over, and then knows who created it.
-                    let access =
-                        UndeclaredAccess { is_created: true, ..describe_access(original, id) };
+                    let access = Leftover { is_created: true, ..describe_leftover(original, id) };
                     report.undeclared_access.push(access);
                 }
             }
@@ -198,36 +199,26 @@ impl Ledger {
         report
     }
 
-    /// Returns the kind and name of each resource that a prune has failed or refused to remove, or
-    /// that a rollback has restored. A directory is expected to stay while it holds other data.
+    /// Returns the resources that a prune has kept or failed to remove, or that a rollback has restored.
     fn due_removals(
         &self,
         host: &mut Host,
         deployment: &Deployment,
         inventory: &[String],
-    ) -> Vec<(String, String)> {
-        let (dropped, remaining): (Vec<_>, Vec<_>) =
-            deployment.tasks.iter().partition(|task| matches!(task.status, TaskStatus::Dropped(_)));
-        if dropped.is_empty() {
+    ) -> Vec<Leftover> {
+        let mut ids = deployment.due_ids();
+        if ids.is_empty() {
             return Vec::new();
         }
-        let mut seen: HashSet<&ResourceId> =
-            remaining.iter().flat_map(|task| &task.claims).map(|claim| &claim.id).collect();
         let mut others = OtherOwners::new(self, &deployment.owner(), inventory);
-        let (mut containers, mut due) = (PartIndexCache::default(), Vec::new());
-        for id in dropped.iter().flat_map(|task| task.primary_claims()).map(|claim| &claim.id) {
-            if let Some(entry) = deployment.resources.get(id)
-                && entry.is_removal_due
-                && entry.is_owned()
-                && entry.kind() != Kind::Directory
-                && seen.insert(id)
+        let mut containers = PartIndexCache::default();
+        ids.retain(|id| {
+            let entry = &deployment.resources[*id];
+            (entry.is_owned() || !super::access::is_access(id, entry))
                 && containers.may_exist(host, deployment, id, entry)
                 && others.declaring(host, id).is_none()
-            {
-                due.push((entry.kind.clone(), entry.name.clone()));
-            }
-        }
-        due
+        });
+        ids.into_iter().map(|id| describe_leftover(deployment, id)).collect()
     }
 
     /// Returns the access that is no longer declared, except what `due_removals` lists.
@@ -236,7 +227,7 @@ impl Ledger {
         host: &mut Host,
         deployment: &Deployment,
         inventory: &[String],
-    ) -> Vec<UndeclaredAccess> {
+    ) -> Vec<Leftover> {
         let mut ids = deployment.undeclared_access();
         if ids.is_empty() {
             return Vec::new();
@@ -251,7 +242,7 @@ impl Ledger {
                 && !required.requires(host, &mut containers, deployment, id)
                 && others.declaring(host, id).is_none()
         });
-        ids.into_iter().map(|id| describe_access(deployment, id)).collect()
+        ids.into_iter().map(|id| describe_leftover(deployment, id)).collect()
     }
 
     /// Adds the drifted tasks, unchecked tasks and conflicts of one project to `report`.

@@ -1,11 +1,13 @@
 //! Records each run as a generation of the machine's record: its tasks, its changes of ownership
 //! and its outcome.
 
+use super::creations::Creations;
 use super::final_state::{RunActivity, positions_by_task};
 use super::model::RunOutcome;
 use super::model::{Commit, Deployment, FileGroup, Ledger, RecordedRun, TaskStatus};
 use super::replay::ModuleRegistry;
 use super::report::RunReport;
+use super::run_changes::RunChanges;
 use super::scope::RunScope;
 use super::source::InventoryId;
 use super::tracker::Declaration;
@@ -118,7 +120,7 @@ impl RecordedRun {
 pub(super) struct EndedRun<'a> {
     pub(super) report: &'a RunReport,
     pub(super) declarations: &'a [Declaration],
-    /// The orphans that were removed, or that will never be.
+    /// The orphans to forget: those that were removed, and those that stay without being work left.
     pub(super) handled_orphans: &'a [(TaskOwner, ResourceId)],
     /// The undo directories of the runs that it has reverted.
     pub(super) reverted: &'a [PathBuf],
@@ -156,6 +158,8 @@ impl Ledger {
         }
         let mut declarations = Cow::Borrowed(ended.declarations);
         self.unfold_differences(&mut declarations, FileGroup::is_current);
+        let creations = Creations::before(report);
+        creations.unfold(self, &mut declarations);
         let ended = &EndedRun { declarations: &declarations, ..*ended };
         let declared_before = self.declared_digests(&report.run.project);
         let own = report
@@ -163,18 +167,23 @@ impl Ledger {
             .hosts
             .first()
             .map(|run| self.find_or_add_deployment(&report.run.project, &run.host));
-        let undo_directory = report
-            .recording
-            .as_ref()
-            .and_then(|recording| undo::run_directory(&recording.owner, &recording.run))
-            .filter(|directory| directory.exists());
+        // A killed run is recorded later, without its report.
+        let undo_directory = match &report.recording {
+            Some(recording) => undo::run_directory(&recording.owner, &recording.run),
+            None => own.and_then(|index| {
+                undo::run_directory(&self.deployments[index].owner(), &report.run.id)
+            }),
+        };
+        let undo_directory = undo_directory.filter(|directory| directory.exists());
         let before = own
             .zip(undo_directory)
             .map(|(index, directory)| (directory, self.deployments[index].clone()));
         let revocable = own
             .filter(|_| !report.scope.is_destroy && !is_undo(report))
             .map_or_else(Vec::new, |index| self.deployments[index].possible_revocations(report));
+        let changes = RunChanges::of(ended.declarations);
         self.record_tasks(host, ended);
+        own.into_iter().for_each(|index| creations.enter(self, index, report));
         if let Some(deployment) = own.map(|index| &mut self.deployments[index]) {
             if !ended.reverted.is_empty()
                 && let Err(why) =
@@ -196,7 +205,7 @@ impl Ledger {
         }
         self.remove_unused_deployments();
         let has_other_tasks = declared_before != self.declared_digests(&report.run.project);
-        self.add_generation(ended, has_other_tasks);
+        self.add_generation(ended, changes, has_other_tasks);
     }
 
     /// Returns the host name and the digest of each task that has resources.
@@ -257,7 +266,7 @@ impl Ledger {
     }
 
     /// Adds the run to the history, unless it has only confirmed the last generation.
-    fn add_generation(&mut self, ended: &EndedRun<'_>, has_other_tasks: bool) {
+    fn add_generation(&mut self, ended: &EndedRun<'_>, changes: RunChanges, has_other_tasks: bool) {
         let RunReport { run, scope, commit, .. } = ended.report;
         let has_succeeded = ended.outcome == RunOutcome::Succeeded;
         let has_completed_work = has_succeeded && self.complete_earlier_runs(ended.report);
@@ -291,6 +300,7 @@ impl Ledger {
             selection: scope.selection.clone(),
             inventory: scope.inventory.clone(),
             playbooks: scope.playbooks.clone(),
+            changes: Some(changes),
         });
         self.trim_history();
     }

@@ -4,7 +4,7 @@ use super::encoding::{digest, is_default};
 use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
 use crate::files::metadata::context::PART_NAMES;
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use protocol::ledger as version1;
 use protocol::ledger::TaskOwner;
 use protocol::model::kind::Kind;
@@ -76,6 +76,9 @@ pub(super) struct RecordedRun {
     pub(super) inventory: InventoryId,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) playbooks: BTreeSet<String>,
+    /// `None` for the runs of earlier releases.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) changes: Option<super::run_changes::RunChanges>,
 }
 
 /// The git commit that a run was started from.
@@ -552,6 +555,25 @@ impl Deployment {
             .map(|claim| &claim.id)
             .filter(|id| self.resources.get(*id).is_some_and(|entry| entry.is_undecided))
             .collect()
+    }
+
+    /// Returns the resources that a prune was to remove, and that no task declares. They are work left
+    /// until they are gone or settled. As in `Orphan::is_work_left`, by-products and directories are not.
+    pub(super) fn due_ids(&self) -> IndexSet<&ResourceId> {
+        let (dropped, remaining): (Vec<_>, Vec<_>) =
+            self.tasks.iter().partition(|task| matches!(task.status, TaskStatus::Dropped(_)));
+        let is_due = |id: &&ResourceId| {
+            let entry = self.resources.get(*id);
+            entry.is_some_and(|it| it.is_removal_due && !it.absent && it.kind() != Kind::Directory)
+        };
+        let claims = dropped.into_iter().flat_map(TaskRecord::primary_claims);
+        let mut due: IndexSet<&ResourceId> = claims.map(|claim| &claim.id).filter(is_due).collect();
+        if !due.is_empty() {
+            let claims = remaining.into_iter().flat_map(|task| &task.claims);
+            let claimed: HashSet<&ResourceId> = claims.map(|claim| &claim.id).collect();
+            due.retain(|id| !claimed.contains(id));
+        }
+        due
     }
 
     /// Removes resources from the record, and the tasks that are left without any.

@@ -33,13 +33,19 @@ pub struct Orphan {
     pub(super) container_name: String,
     /// The task's record, without its claims.
     pub(super) record: TaskRecord,
+    /// True if its task did not name it.
+    #[serde(default)]
+    pub(super) is_incidental: bool,
     /// True for the file of a systemd unit that a task still declares.
     pub(super) is_unit_declared: bool,
-    /// True if it waits for `engine project settle`: a task may still declare it, or it is access
-    /// that the project did not create.
+    /// True if a task may still declare it, so that it waits for `engine project settle`.
     #[doc(hidden)]
     #[serde(default)]
     pub is_undecided: bool,
+    /// The tree that it has left, if any.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub tree: Option<super::trees::Tree>,
 }
 
 /// Why an orphan is kept.
@@ -48,7 +54,7 @@ pub struct Orphan {
 pub struct Retention {
     /// The reason, for messages; empty if the orphan is not worth mentioning.
     pub reason: String,
-    /// True if it can never be pruned, so the ledger forgets it after reporting it once.
+    /// True if no later prune can remove it either.
     pub is_permanent: bool,
     /// True if a skipped task or another owner may still declare it, so it is no leftover.
     #[doc(hidden)]
@@ -95,6 +101,22 @@ impl Orphan {
     #[doc(hidden)]
     pub fn is_access(&self) -> bool {
         super::access::is_access(&self.id, &self.entry)
+    }
+
+    /// Returns true if it is work left for as long as it is kept for this reason. A by-product is not,
+    /// nor is a directory, which stays for other people's files.
+    #[doc(hidden)]
+    pub fn is_work_left(&self, reason: &str) -> bool {
+        !reason.is_empty()
+            && !self.is_incidental
+            && !self.is_companion
+            && self.entry.kind() != Kind::Directory
+    }
+
+    /// Returns true if prune keeps it only because the project did not create it.
+    #[doc(hidden)]
+    pub fn is_adoptable(&self) -> bool {
+        super::adoption::is_adoptable(&self.id, &self.entry)
     }
 
     /// Returns true for a directory that an earlier prune has kept.

@@ -36,7 +36,6 @@ struct FormerClaim<'a> {
 struct OrphanSearch<'a> {
     ledger: &'a Ledger,
     run: &'a Run,
-    is_destroy: bool,
     deployment: &'a Deployment,
     file_users: HashMap<&'a ResourceId, Vec<&'a Declaration>>,
     containers: PartIndexCache,
@@ -85,7 +84,6 @@ impl Ledger {
         let mut search = OrphanSearch {
             ledger: self,
             run: &report.run,
-            is_destroy: report.scope.is_destroy,
             deployment,
             file_users: file_users(declarations),
             containers: PartIndexCache::default(),
@@ -140,6 +138,7 @@ impl Ledger {
             orphan.is_companion |= is_of_leaver;
             !is_of_leaver || orphan.retention.is_none()
         });
+        super::trees::describe(modules, &mut orphans, declarations);
         orphans.sort_by_cached_key(Orphan::removal_order);
         orphans
     }
@@ -208,11 +207,10 @@ impl OrphanSearch<'_> {
         }
         let mut is_undecided = false;
         let retention = if self.skipped.requires(host, &mut self.containers, deployment, id) {
-            let is_access = super::access::is_access(id, entry);
-            if entry.origin != Origin::Created && !is_access || is_companion {
+            if is_companion {
                 return None;
             }
-            // The answer matters only for what prune would then remove.
+            // The answer matters only if the resource would otherwise be work left.
             is_undecided = tasks().any(|task| task.is_undecided)
                 && !tasks().any(|task| {
                     matches!(task.status, TaskStatus::Skipped(_)) && !task.is_undecided
@@ -220,22 +218,13 @@ impl OrphanSearch<'_> {
                 && !is_incidental
                 && self
                     .retention(host, modules, id, entry, task)
-                    .is_none_or(|kept| kept.is_permanent && is_access);
+                    .is_none_or(|kept| kept.is_permanent && entry.kind() != Kind::Directory);
             if entry.origin != Origin::Created && !is_undecided {
                 return None;
             }
             Some(Retention::claimed("its task still exists, but this run did not evaluate it"))
         } else {
-            let mut retention = self.retention(host, modules, id, entry, task);
-            if let Some(kept) = retention.as_mut().filter(|kept| kept.is_permanent)
-                && entry.origin != Origin::Created
-                && !is_incidental
-                && !self.is_destroy
-                && super::access::is_access(id, entry)
-            {
-                (kept.is_permanent, is_undecided) = (false, true);
-            }
-            retention
+            self.retention(host, modules, id, entry, task)
         };
         let container =
             id.container().and_then(|container| deployment.resources.get_key_value(&container));
@@ -256,6 +245,8 @@ impl OrphanSearch<'_> {
             retention,
             is_undecided,
             is_companion,
+            is_incidental: claims.iter().all(|claim| claim.is_incidental),
+            tree: None,
             is_created: entry.origin == Origin::Created && entry.kind != EDIT_KIND,
             id: id.clone(),
             entry: entry.clone(),
@@ -272,6 +263,7 @@ impl OrphanSearch<'_> {
                 environment: task.environment.clone(),
                 directory: task.directory.clone(),
                 task_id: task.task_id.clone(),
+                path_digest: task.path_digest.clone(),
                 accepted_differences: task
                     .accepted_differences
                     .iter()
@@ -320,7 +312,7 @@ impl OrphanSearch<'_> {
             Origin::Existing if self.is_left_by_creator(id) => {}
             Origin::Unknown => {
                 return Some(Retention::permanent(
-                    "the record from an earlier release does not prove that this project created it",
+                    "the record does not prove that this project created it",
                 ));
             }
             Origin::Existing => {

@@ -59,7 +59,7 @@ pub(super) fn keep_referenced(
     while let Some(index) = unread.pop() {
         let orphan = &orphans[index];
         let Some((path, text)) = orphan.id.path().zip(kept_text(host, orphan)) else { continue };
-        // The ledger forgets a file that it keeps for good, so the next prune could not tell.
+        // Once that file is settled, the ledger forgets it, and the next prune could not tell.
         let is_permanent = orphan.retention.as_ref().is_some_and(|kept| kept.is_permanent);
         let reason = format!("{} is kept and refers to it", orphan.label);
         for other in scanner.named_in(&text, &path) {

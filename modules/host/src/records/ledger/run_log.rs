@@ -2,6 +2,7 @@
 //! and writes the run into the ledger when it ends.
 
 use super::compare::PartIndexCache;
+use super::creations::Creations;
 use super::drift::{DriftReport, DriftScope};
 use super::encoding::digest;
 use super::file_groups::unfold_declarations;
@@ -39,6 +40,8 @@ pub struct RunLog {
     declarations: Vec<Declaration>,
     /// The orphans that were removed, or that will never be.
     handled_orphans: Vec<(TaskOwner, ResourceId)>,
+    /// The orphans that no prune can remove. They are work left, unless the project is destroyed.
+    unremovable_orphans: Vec<(TaskOwner, ResourceId)>,
     report: Option<RunReport>,
     /// The undo directories of the runs that this run reverts, oldest first.
     reverted: Vec<PathBuf>,
@@ -221,9 +224,12 @@ impl RunLog {
         inspection
             .granted_again
             .retain(|access| self.declarations.iter().any(|task| access.is_granted_by(task)));
+        let creations = Creations::before(report);
+        creations.unfold(&mut ledger, &mut declarations);
         ledger.merge(report, &declarations);
         ledger.track_returned_access(host);
         let index = ledger.find_or_add_deployment(&owner.project, &owner.host);
+        creations.enter(&mut ledger, index, report);
         let own = &ledger.deployments[index];
         let may_have_orphans = host_run.complete && own.declared_tasks().count() < own.tasks.len();
         if ledger.has_groups() && (may_have_orphans || conflicts::may_exist(&ledger, own)) {
@@ -341,12 +347,16 @@ impl RunLog {
             .extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
         let status = status_of(result, request.is_live());
         if request.is_live() && matches!(status, Status::Done) {
-            let handled = orphans
-                .iter()
-                .zip(&results)
-                .filter(|(_, kept)| kept.as_ref().is_none_or(|kept| kept.is_permanent));
-            self.handled_orphans
-                .extend(handled.map(|(orphan, _)| (owner.clone(), orphan.id.clone())));
+            for (orphan, kept) in orphans.iter().zip(&results) {
+                let list = match kept {
+                    Some(kept) if !kept.is_permanent => continue,
+                    Some(kept) if orphan.is_work_left(&kept.reason) => {
+                        &mut self.unremovable_orphans
+                    }
+                    _ => &mut self.handled_orphans,
+                };
+                list.push((owner.clone(), orphan.id.clone()));
+            }
         }
         let kept = results
             .into_iter()
@@ -369,6 +379,8 @@ impl RunLog {
             version1::ledger_for_undo(undo).orphans(host, modules, 0, &RunReport::default(), &[]);
         let (response, kept) =
             self.remove_orphans(host, modules, request, (&owner, &orphans), undo.packages);
+        // The callers of this format cannot settle anything.
+        self.handled_orphans.append(&mut self.unremovable_orphans);
         Response {
             kept: kept
                 .into_iter()
@@ -399,10 +411,13 @@ impl RunLog {
         {
             store::queue_notice(why);
         }
-        let log = std::mem::take(self);
+        let mut log = std::mem::take(self);
         // The journal still has the declarations that were just taken.
         self.is_closed = true;
         let report = RunReport { run, ..log.report.unwrap_or_default() };
+        if report.scope.is_destroy {
+            log.handled_orphans.append(&mut log.unremovable_orphans);
+        }
         host.begin_module_run(true, Vec::new());
         host.begin_module_run(false, Vec::new());
         let ended = EndedRun {

@@ -30,6 +30,11 @@ pub struct Skip {
     pub subjects: BTreeSet<SkipSubject>,
     /// True if the task may still manage resources in this run, for example in the background.
     pub may_run: bool,
+    /// True if a condition on the project's own settings was false, so that the resources may be
+    /// unwanted. False if the task may only have no work to do. Only a prune finds that out.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub is_switched_off: Option<bool>,
     /// Each skipped item by its key, with the IDs of the steps that skipped it.
     pub(super) items: BTreeMap<String, (LoopItem, BTreeSet<u32>)>,
     /// The digests of the items' text, for `TaskRecord::skipped_items`.

@@ -73,6 +73,10 @@ impl Ledger {
                 .map(|past| past.run.id.clone())
                 .collect(),
             part: self.part_summary(host),
+            changes: (self.runs.iter())
+                .filter(|past| past.run.hosts.iter().any(|host_run| host_run.host == host_name))
+                .filter_map(|past| Some((past.run.id.clone(), past.changes.clone()?)))
+                .collect(),
         }
     }
 
@@ -198,4 +202,8 @@ pub struct Summary {
     #[doc(hidden)]
     #[serde(default)]
     pub part: PartSummary,
+    /// What each run has changed, by run ID. Earlier releases did not record it.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub changes: BTreeMap<String, super::run_changes::RunChanges>,
 }

@@ -8,6 +8,7 @@
 //! reverting it needs no separate mechanism.
 
 pub(crate) mod capture;
+mod creations;
 mod history;
 pub(crate) mod holds;
 mod home_owners;
@@ -23,6 +24,7 @@ mod secrecy;
 mod store;
 mod xattr_fields;
 
+pub(super) use creations::{Creation, unfinished_creations};
 pub use messages::{
     LedgerRun, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits, UndoRecording,
     UndoStep,

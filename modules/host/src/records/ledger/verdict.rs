@@ -41,7 +41,8 @@ impl<'a> Evidence<'a> {
 
     /// Judges a task that has not run. `earlier` is what the run that recorded it has skipped.
     ///
-    /// If the task `grants_access`, a skip needs a decision: `when: item.sudo` may be meant to revoke it.
+    /// A task that a setting has switched off needs a decision. So does any skipped task that
+    /// `grants_access`, because even a condition on a result may be meant to revoke it.
     pub(super) fn judge(
         &self,
         task: &TaskRecord,
@@ -61,7 +62,9 @@ impl<'a> Evidence<'a> {
             if is_own || resemblance != Resemblance::None {
                 let comparison =
                     Comparison { task, siblings, earlier, definition, is_own, resemblance };
-                verdict = verdict.max(comparison.judge(skip));
+                let is_switched_off = skip.is_switched_off.unwrap_or(task.is_undecided);
+                let most = if is_switched_off { Verdict::Undecided } else { Verdict::Skipped };
+                verdict = verdict.max(comparison.judge(skip).min(most));
             }
             if verdict == Verdict::Skipped {
                 break;

@@ -2,7 +2,7 @@
 //! what was approved. What no plan could foresee is judged at the end of the apply, before it is removed.
 
 use super::HostPruner;
-use super::limits::{Managed, Removals};
+use super::limits::{MAX_SHARED_LIMIT, Managed, Removals};
 use super::search::LedgerOrphans;
 use crate::apply::run::Run;
 use crate::apply::run::pruning::PruneDecision;
@@ -30,10 +30,10 @@ impl Verdict {
     }
 
     fn exceeded_limit(&self) -> Option<String> {
-        let Removals { access, others } = &self.removals;
+        let Removals { access, others, other_count } = &self.removals;
         let mut lines = Vec::new();
         if !self.allows_others {
-            let (count, managed) = (others.len(), self.managed.count);
+            let (count, managed) = (other_count, self.managed.count);
             lines.push(format!("{count} of {managed} resources are no longer declared:"));
             lines.extend(others.iter().cloned());
         }
@@ -53,10 +53,13 @@ fn checkout_refusal(commit: &str) -> String {
 }
 
 /// Returns a hint that works for all hosts, because `--prune-max` applies to all of them.
-fn limit_hint<'a>(verdicts: impl Iterator<Item = &'a Verdict>) -> String {
-    let limit = verdicts.map(|verdict| verdict.removals.required_limit()).max().unwrap_or(0);
+fn limit_hint<'a>(verdicts: impl Iterator<Item = &'a Verdict> + Clone) -> String {
+    let limit = verdicts.clone().map(|it| it.removals.required_limit()).max().unwrap_or(0);
+    let refuses_access = verdicts.into_iter().any(|verdict| !verdict.allows_access);
+    let selection =
+        if limit > MAX_SHARED_LIMIT && refuses_access { " --prune-only '* *'" } else { "" };
     format!(
-        "check the inventory and the playbook; to remove them, add `--prune-max {limit}`; to keep some, add `--prune-except 'KIND NAME'`"
+        "check the inventory and the playbook; to remove them, add `--prune-max {limit}{selection}`; to keep some, add `--prune-except 'KIND NAME'`"
     )
 }
 
@@ -108,8 +111,11 @@ impl HostPruner<'_> {
         let last_commit = ledgers.first().and_then(|ledger| ledger.last_commit.as_ref());
         let lacked_commit = last_commit
             .filter(|commit| removals.required_limit() > 0 && self.run.commit.lacks(commit));
+        let is_selective = !self.run.options.prune_selection.only.is_empty();
+        let access_limit = (self.options.most)
+            .filter(|limit| *limit <= MAX_SHARED_LIMIT || *limit == usize::MAX || is_selective);
         Verdict {
-            allows_access: removals.allows_access(managed, self.options.most),
+            allows_access: removals.allows_access(managed, access_limit),
             allows_others: removals.allows_others(managed, self.options.most),
             lacked_commit: lacked_commit.map(ToString::to_string),
             removals,

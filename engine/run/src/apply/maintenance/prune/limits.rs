@@ -1,8 +1,10 @@
 //! The limits on removals, which guard against a wrong inventory or playbook. Access has its own.
 
 use host::ledger::Orphan;
+use host::unstable::Tree;
+use indexmap::IndexMap;
 use protocol::model::kind::Kind;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 /// Without `--prune-max`, at most this many resources of each class are removed from a host.
@@ -10,11 +12,16 @@ const MAX_REMOVALS: usize = 10;
 /// Above this number, the limit is also one third of the host's managed resources.
 const ALWAYS_ALLOWED_REMOVALS: usize = 3;
 
-/// The labels of what is removed from one host. A directory tree is one removal.
+/// A higher `--prune-max` is meant for files, so it applies to access only with `--prune-only`.
+pub(super) const MAX_SHARED_LIMIT: usize = 100;
+
+/// The labels of what is removed from one host.
 #[derive(Debug, Default)]
 pub(super) struct Removals {
     pub(super) access: Vec<String>,
     pub(super) others: Vec<String>,
+    /// The number of removals that `others` stands for.
+    pub(super) other_count: usize,
 }
 
 /// What a project manages on one host.
@@ -29,39 +36,42 @@ impl Removals {
     pub(super) fn of(orphans: &[(Orphan, bool)]) -> Removals {
         let directories = orphans.iter().map(|(orphan, _)| orphan);
         let directories = directories.filter(|orphan| Kind::of(orphan.kind()) == Kind::Directory);
-        // Unlike a path, a label has secrets masked.
-        let directories: HashMap<PathBuf, &String> =
-            directories.filter_map(|orphan| Some((orphan.id().path()?, &orphan.label))).collect();
+        let directories: HashSet<PathBuf> = directories.filter_map(|it| it.id().path()).collect();
         let users: HashSet<&str> = orphans.iter().filter_map(|(orphan, _)| orphan.user()).collect();
-        let (mut removals, mut trees) = (Removals::default(), HashSet::new());
-        for (orphan, _) in
-            orphans.iter().filter(|(orphan, is_removed)| *is_removed && !orphan.is_companion)
-        {
-            let path = orphan.id().whole().path().unwrap_or_default();
-            let root = path.ancestors().filter(|parent| directories.contains_key(*parent)).last();
-            if orphan.is_access() {
+        let is_removed_home = |path: &Path| {
+            let name = path.file_name().and_then(|name| name.to_str());
+            directories.contains(path) && name.is_some_and(|name| users.contains(name))
+        };
+        let (mut removals, mut losses) = (Removals::default(), IndexMap::<&Tree, usize>::new());
+        for (orphan, _) in orphans.iter().filter(|(_, is_removed)| *is_removed) {
+            match &orphan.tree {
                 // The keys in a leaver's home go with the account.
-                let is_in_home = |root: &Path| {
-                    root.file_name()
-                        .and_then(|name| name.to_str())
-                        .is_some_and(|name| users.contains(name))
-                };
-                removals
-                    .access
-                    .extend((!root.is_some_and(is_in_home)).then(|| orphan.label.clone()));
-            } else if let Some(root) = root {
-                let label = || directories[root].clone();
-                removals.others.extend(trees.insert(root.to_owned()).then(label));
-            } else {
-                removals.others.push(orphan.label.clone());
+                _ if orphan.is_access() => {
+                    let path = orphan.id().whole().path().unwrap_or_default();
+                    let counts = !orphan.is_companion && !path.ancestors().any(is_removed_home);
+                    removals.access.extend(counts.then(|| orphan.label.clone()));
+                }
+                Some(tree) => {
+                    let is_file = Kind::of(orphan.kind()) != Kind::Directory;
+                    *losses.entry(tree).or_default() += usize::from(is_file);
+                }
+                None if orphan.is_companion => {}
+                None => removals.others.push(orphan.label.clone()),
             }
+        }
+        removals.other_count = removals.others.len();
+        for (tree, lost) in losses {
+            let (net_loss, size) = (lost.saturating_sub(tree.added), tree.kept + lost);
+            // Losing a small share is a routine edit, such as renamed assets.
+            removals.other_count += if net_loss * 3 <= size { 1 } else { net_loss };
+            removals.others.push(format!("{lost} of {size} files of the task `{}`", tree.task));
         }
         removals
     }
 
     /// Returns the `--prune-max` that allows them all.
     pub(super) fn required_limit(&self) -> usize {
-        self.access.len().max(self.others.len())
+        self.access.len().max(self.other_count)
     }
 
     /// Returns true if access may be revoked. A list that has become empty by mistake, as with a missing
@@ -73,7 +83,7 @@ impl Removals {
     }
 
     pub(super) fn allows_others(&self, managed: Managed, limit: Option<usize>) -> bool {
-        let count = self.others.len();
+        let count = self.other_count;
         let is_plausible = count <= ALWAYS_ALLOWED_REMOVALS || count * 3 <= managed.count;
         limit.map_or(count <= MAX_REMOVALS && is_plausible, |limit| count <= limit)
     }

@@ -184,6 +184,9 @@ impl Run {
             }
         };
         record.warn_about_unread_parts(warnings);
+        for (_, inspection) in ledgers.iter().filter(|_| !self.is_destroy()) {
+            self.report_moved_repository(&record, inspection, warnings);
+        }
         // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
         // ledger with another agent.
         let inspected_logins: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
@@ -259,6 +262,31 @@ impl Run {
             });
         }
         Ok(results)
+    }
+
+    /// Reports work left if a host has this playbook and its history under another repository's name.
+    /// A prune sees nothing that was applied under that name. It may be a fork, so the user decides.
+    fn report_moved_repository(
+        &self,
+        record: &MachineRecord,
+        inspection: &Inspection,
+        warnings: &GroupedWarnings,
+    ) {
+        let generations = record.generations();
+        for other in inspection.similar_deployments.iter().map(|overlap| &overlap.name) {
+            let last = generations.iter().rfind(|run| run.project == other.project);
+            let is_moved = other.host == record.recorded_name
+                && self.is_same_playbook_elsewhere(&other.project)
+                && last.and_then(|run| run.commit.as_ref()).is_some_and(|it| self.commit.has(it));
+            if is_moved {
+                self.pruning.has_undecided.store(true, std::sync::atomic::Ordering::Relaxed);
+                let text = format!(
+                    "the prune is incomplete: this repository was applied there as `{}`",
+                    other.project
+                );
+                warnings.add_with_hints(&record.host, text, self.rename_hints(&other.project));
+            }
+        }
     }
 
     /// Compares the run's report with each part of a host's record. Fails if a part that the project

@@ -297,7 +297,7 @@ impl HostHistory {
                 let reason = "their undo data has expired (see `undo_runs` and `undo_megabytes`)";
                 irreversible_changes
                     .push((format!("changes of the run {}", run.id), reason.to_owned()));
-            } else if !has_ended && !run.is_undo {
+            } else if !has_ended && !run.is_undo && !run.has_only_recorded_tasks {
                 let reason = "that run was interrupted before it could list them";
                 irreversible_changes
                     .push((format!("any commands of the run {}", run.id), reason.to_owned()));

@@ -8,6 +8,7 @@ use crate::apply::module::{possible_removals, rules};
 use crate::apply::outcome::disclosure::record_private_content;
 use crate::apply::run::recheck::WatchedCall;
 use crate::apply::run::records::journal::StepReservation;
+use crate::apply::run::records::undo::CHANGED_PASSWORD_REASON;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
 use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Kind, Result};
@@ -171,8 +172,14 @@ impl ModuleCall<'_> {
             run.records.ledger_usage.record_received_task(machine, has_changed);
         }
         let has_sent_write = decisions.reach.server && !matches!(response.status, Status::Skipped);
-        if has_sent_write || response.changes.iter().any(|change| change.action == Action::Run) {
+        let has_run = response.changes.iter().any(|change| change.action == Action::Run);
+        // With `changed_when`, the playbook says itself whether the task has changed anything.
+        if (has_sent_write || has_run) && ctx.task.changed_when.is_none() {
             run.record_command(ctx.host, task);
+        }
+        if response.changes.iter().any(replaces_unrestorable_password) {
+            run.record_irreversible(ctx.host, task, CHANGED_PASSWORD_REASON);
+            run.records.has_changed_password.store(true, std::sync::atomic::Ordering::Relaxed);
         }
         if self.module == ASYNC_WRAPPER_MODULE {
             run.record_irreversible(ctx.host, task, "background tasks are not undone");
@@ -209,4 +216,13 @@ fn mark_as_made_by_plan(change: &mut Change) {
     const ORIGIN: &str = "the plan itself (`check_mode: false`)";
     change.fields.iter_mut().for_each(|field| field.before = Value::unknown(ORIGIN));
     change.brought_by = Some(ORIGIN.into());
+}
+
+/// Returns true if a change replaces a password in a server, of which no undo data is kept.
+fn replaces_unrestorable_password(change: &protocol::change::Change) -> bool {
+    let kind = protocol::model::kind::Kind::of(&change.kind);
+    change.action == Action::Update
+        && kind != protocol::model::kind::Kind::User
+        && !kind.is_path()
+        && change.fields.iter().any(|field| field.name.contains("password"))
 }

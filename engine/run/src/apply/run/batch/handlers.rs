@@ -38,6 +38,7 @@ impl Batch {
     /// merely replayed, and the interrupted run may have notified it again afterwards.
     pub(crate) async fn clear_pending_handler(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.record_handler_finished(host, number);
+        self.keep_unrun_handlers(run, host, &names);
         let resumed = run.resumed_run();
         let is_replayed = resumed.is_some() && !run.records.journal.is_past_resume_point(host);
         if run.mode.is_apply() && run.options.records_pending_handlers && !is_replayed {

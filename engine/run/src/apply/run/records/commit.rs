@@ -63,6 +63,13 @@ impl CommitLookup {
         })
     }
 
+    /// Returns true if a commit is certainly in the checkout's history.
+    pub(crate) fn has(&self, commit: &Commit) -> bool {
+        self.id
+            .as_deref()
+            .is_some_and(|head| is_ancestor(&self.root, &commit.id, head) == Some(true))
+    }
+
     pub(crate) fn is_in_repository(&self) -> bool {
         self.id.is_some()
     }

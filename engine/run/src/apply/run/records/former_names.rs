@@ -374,6 +374,19 @@ impl Run {
         is_match
     }
 
+    /// Returns the commands that end the reports about a project which may be this one.
+    pub(crate) fn rename_hints(&self, other: &str) -> Vec<String> {
+        let project = self.options.project.as_deref().unwrap_or_default();
+        vec![
+            format!(
+                "if the project was renamed or moved into a repository: `engine project rename '{other}' '{project}'`, with the same `-i` option"
+            ),
+            format!(
+                "if it is a different project that no longer exists: `engine project forget '{other}'`, with the same `-i` option"
+            ),
+        ]
+    }
+
     /// Adds a warning if another project, which is not taken over, is probably this one under a
     /// former name: its playbook has the same name, and it has most of this run's tasks.
     fn warn_if_likely_renamed(&self, host: &str, candidate: &OwnerOverlap) {
@@ -385,16 +398,7 @@ impl Run {
                 "most of this playbook was also applied there as the project `{}`",
                 name.project
             );
-            let hints = vec![
-                format!(
-                    "if the project was renamed or moved into a repository: `engine project rename '{}' '{project}'`, with the same `-i` option",
-                    name.project
-                ),
-                format!(
-                    "if it is a different project that no longer exists: `engine project forget '{}'`, with the same `-i` option",
-                    name.project
-                ),
-            ];
+            let hints = self.rename_hints(&name.project);
             self.records.former_names.rename_warnings.add_with_hints(host, text, hints);
         }
     }

@@ -236,20 +236,29 @@ impl Run {
                 .connection_and_user(host)
                 .ok()
                 .filter(|_| !unreachable.iter().any(|unreachable| unreachable == host))?;
-            let _permit = self.limits.forks.acquire().await;
-            self.remotes.find_plan_use(&connection, &plan_id).await.ok()
+            let permit = self.limits.forks.acquire().await;
+            let plan_use = self.remotes.find_plan_use(&connection, &plan_id).await.ok()?;
+            drop(permit);
+            let is_undone = match plan_use.as_ref().filter(|plan_use| plan_use.whole) {
+                Some(plan_use) => Box::pin(self.is_reverted_since(host, &plan_use.when)).await,
+                None => false,
+            };
+            Some((plan_use, is_undone))
         };
         // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
-        let plan_uses: Vec<Option<AppliedPlanRecord>> =
+        let plan_uses: Vec<(Option<AppliedPlanRecord>, bool)> =
             futures::future::join_all(hosts.map(find_use)).await.into_iter().flatten().collect();
-        let is_complete = plan_uses
-            .iter()
-            .all(|plan_use| plan_use.as_ref().is_some_and(|plan_use| plan_use.whole));
-        let Some(AppliedPlanRecord { when, by, .. }) = plan_uses.into_iter().flatten().next()
+        let is_complete = plan_uses.iter().all(|(it, _)| it.as_ref().is_some_and(|it| it.whole));
+        let is_undone = plan_uses.iter().any(|(_, is_undone)| *is_undone);
+        let Some(AppliedPlanRecord { when, by, .. }) = plan_uses.into_iter().find_map(|(it, _)| it)
         else {
             return Ok(());
         };
-        Err(vec![plan.already_applied_error(&when, &by, is_complete)])
+        let mut error = plan.already_applied_error(&when, &by, is_complete && !is_undone);
+        if is_undone {
+            error.hints = vec!["an undo or a destroy has run since; plan again".into()];
+        }
+        Err(vec![error])
     }
 
     /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.

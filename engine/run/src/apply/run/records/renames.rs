@@ -109,6 +109,20 @@ impl Run {
         has_found_any
     }
 
+    /// Returns true if a project has this project's playbook, in a repository of another name.
+    pub(crate) fn is_same_playbook_elsewhere(&self, project: &str) -> bool {
+        let (root, _) = self.inventory_root_and_id();
+        let Some(own) = self.options.project.as_deref().filter(|own| *own != project) else {
+            return false;
+        };
+        let mut splits = own.match_indices('/').map(|(slash, _)| own.split_at(slash + 1));
+        splits.any(|(repository, path)| {
+            Project::of(&[root.join(path)]).name == own
+                && project.ends_with(&format!("/{path}"))
+                && !project.starts_with(repository)
+        })
+    }
+
     /// Returns true if a project is a playbook that was deleted from this repository.
     pub(super) fn is_deleted_project(&self, project: &str) -> bool {
         let (root, _) = self.inventory_root_and_id();

@@ -10,6 +10,7 @@ use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The runs that an undo reverts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +23,9 @@ pub enum UndoTarget {
     /// The runs with these IDs, oldest first.
     Runs(Vec<String>),
 }
+
+/// Undo data identifies such a task only by this text, so it cannot change.
+pub(crate) const CHANGED_PASSWORD_REASON: &str = "the previous password cannot be restored";
 
 /// What an undo reverts. The runs that plan and apply it share one value.
 #[derive(Debug)]
@@ -39,6 +43,8 @@ pub struct UndoScope {
     pub(crate) is_unattended: bool,
     /// For an unattended undo: the hosts on which a change has left no undo data.
     pub(crate) unrecorded_hosts: HashSet<String>,
+    /// True if the runs have changed a password that the undo cannot restore, on any host.
+    pub(crate) keeps_new_password: AtomicBool,
     /// The runs that each host had recorded when the undo was planned, with their numbers of ends.
     pub(crate) planned_histories: Mutex<HashMap<String, Vec<(String, usize)>>>,
     /// Why these runs were selected, and which were not.
@@ -58,6 +64,7 @@ impl UndoScope {
             is_unattended: false,
             failed_attempt: None,
             unrecorded_hosts: HashSet::new(),
+            keeps_new_password: false.into(),
             planned_histories: Mutex::default(),
             notes: Mutex::default(),
             not_undone: GroupedWarnings::default(),
@@ -85,7 +92,8 @@ impl UndoScope {
     #[must_use]
     pub fn unattended_after(self, run: &Run) -> UndoScope {
         let unrecorded_hosts = lock(&run.records.unrecorded_hosts).clone();
-        UndoScope { is_unattended: true, unrecorded_hosts, ..self }
+        let keeps_new_password = run.records.has_changed_password.load(Ordering::Relaxed).into();
+        UndoScope { is_unattended: true, unrecorded_hosts, keeps_new_password, ..self }
     }
 
     /// Returns sentences that explain the selection of runs.
@@ -165,6 +173,7 @@ impl Run {
             self.options.undo_limits,
         )
         .with_rollout(Rollout { waves, wait_ms: self.records.waits.longest_ms() });
+        let recording = recording.with_only_recorded_tasks(self.compiler.has_only_recorded_tasks());
         Some(recording.with_keys(keys, has_team_key).with_inventory(self.inventory_id().clone()))
     }
 
@@ -182,8 +191,8 @@ impl Run {
         }
     }
 
-    /// Records a task that has run a command. Even if `changed_when` hides that, an undo cannot
-    /// know that the command changed nothing.
+    /// Records a task that has run a command. An undo cannot know that it changed nothing,
+    /// even if the task reports that.
     pub(crate) fn record_command(&self, host: &str, task: &str) {
         if self.mode.is_apply() && self.options.project.is_some() {
             self.records.ledger_usage.record_command(host, format!("`{task}`"));

@@ -91,17 +91,18 @@ impl PublicText {
             let is_quoted_line = public_line.is_some_and(|line| {
                 found.end <= line_end && (allows_bare || line.len() > found.len())
             });
-            !is_quoted_line && !self.is_in_quoted_token(text, found)
+            !is_quoted_line && !self.is_in_quoted_token(text, found, allows_bare)
         });
     }
 
     /// Also accepts a token that continues a public one, such as a file in a directory.
-    fn is_in_quoted_token(&self, text: &str, found: &Range<usize>) -> bool {
+    fn is_in_quoted_token(&self, text: &str, found: &Range<usize>, allows_bare: bool) -> bool {
         let in_token = |character: &char| !ends_token(*character);
         let before = text[..found.start].chars().rev().take(MAX_TOKEN_BYTES).take_while(in_token);
         let start = found.start - before.map(char::len_utf8).sum::<usize>();
         let is_public = |end: usize| {
-            end - start > found.len() && self.index().pieces.contains(&text[start..end])
+            (allows_bare || end - start > found.len())
+                && self.index().pieces.contains(&text[start..end])
         };
         let mut end = found.end;
         for character in text[found.end..].chars().take(MAX_TOKEN_BYTES).take_while(in_token) {

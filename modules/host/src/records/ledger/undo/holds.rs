@@ -30,6 +30,9 @@ pub(super) struct Item {
     /// True if it stays because reverting it may give revoked access back.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) keeps_revocation: bool,
+    /// True if the content to restore is secret.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) restores_secret: bool,
     /// True if it is not in a state that this user's runs produced.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_changed_since: bool,
@@ -90,6 +93,7 @@ pub struct Holds {
     is_partial: bool,
     /// The mount points that the undo unmounts.
     unmounted: Vec<String>,
+    restored_secrets: Vec<String>,
 }
 
 impl Holds {
@@ -109,7 +113,18 @@ impl Holds {
             held.iter().all(|(kept, _)| kept != resource).then(|| path.to_owned())
         });
         let unmounted = unmounted.collect();
-        Holds { held, is_partial, unmounted }
+        let restored_secrets = items.iter().filter(|(resource, item)| {
+            item.restores_secret
+                && !item.is_reverted
+                && held.iter().all(|(kept, _)| kept != resource)
+        });
+        let restored_secrets = restored_secrets.map(|(resource, _)| resource.label()).collect();
+        Holds { held, is_partial, unmounted, restored_secrets }
+    }
+
+    /// Returns the labels of the files that get an earlier secret back.
+    pub fn restored_secrets(&self) -> &[String] {
+        &self.restored_secrets
     }
 
     /// Returns true if the undo unmounts a file system at or above this path.

@@ -51,9 +51,18 @@ pub struct UndoRecording {
     pub(super) rollout: Rollout,
     #[serde(default)]
     pub(super) began_on_resume: bool,
+    #[serde(default)]
+    pub(super) has_only_recorded_tasks: bool,
 }
 
 impl UndoRecording {
+    /// Sets whether the hosts' logs cover every task of the playbook.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_only_recorded_tasks(self, has_only_recorded_tasks: bool) -> UndoRecording {
+        UndoRecording { has_only_recorded_tasks, ..self }
+    }
+
     /// Describes a run by its ID and its start in microseconds since 1970.
     pub fn new(
         owner: TaskOwner,
@@ -73,6 +82,7 @@ impl UndoRecording {
             inventory: Vec::new(),
             rollout: Rollout::default(),
             began_on_resume: false,
+            has_only_recorded_tasks: false,
         }
     }
 
@@ -153,6 +163,10 @@ pub struct StoredRun {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub began_on_resume: bool,
+    /// True if the playbook has no task that only the end of the run would list, such as a command.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_only_recorded_tasks: bool,
     /// The length of the log when the run ended.
     pub(super) log_bytes: Option<u64>,
     /// A digest of the names of the resources that the run changed.

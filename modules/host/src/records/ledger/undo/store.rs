@@ -95,6 +95,7 @@ fn update_run_metadata(
             (run.started, run.is_undo) = (recording.started, recording.is_undo);
             run.number = Some(next_number(&recording.owner));
             run.inventory.clone_from(&recording.inventory);
+            run.has_only_recorded_tasks = recording.has_only_recorded_tasks;
             run.host = Some(recording.owner.host.clone());
         }
         run.has_personal_key |= recording.limits.keeps_secrets;

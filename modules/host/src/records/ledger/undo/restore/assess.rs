@@ -285,6 +285,7 @@ impl<'a> Assessor<'a, '_> {
                     let saved = self.restorer.saved_content(wanted, changes);
                     let saved = saved.inspect_err(|_| item.lost = Some(lost))?;
                     self.other_owners.check_overwrite(resource, &saved)?;
+                    item.restores_secret = changes.is_secret;
                     item.keeps_revocation = self.restorer.request.context.keeps_revocations
                         && may_regain_grants(&path, &saved);
                 }
