@@ -193,7 +193,7 @@ fn prune_and_destroy_keep_protected_resources() {
         let project = project("engine_protect: [file ROOT/kept]", &[kept, CREATE_MARKER]);
         project.run(0, "apply -i hosts.yaml --yes --project shop");
         set_tasks(&project, "a", &["{ping: }"]);
-        let output = project.run(0, &format!("{command} -i hosts.yaml --yes --project shop"));
+        let output = project.run(0, &format!("{command} -v -i hosts.yaml --yes --project shop"));
         assert!(output.contains("`engine_protect` lists `file "), "{output}");
         assert!(project.path("kept").exists() && is_untouched(&project), "{output}");
     }

@@ -80,7 +80,7 @@ fn only_targeted_resources_are_planned_and_applied() {
         "{output}"
     );
     assert!(
-        engine(0, &["plan", "--target", &target("etc/nothing")])
+        engine(1, &["plan", "--target", &target("etc/nothing")])
             .contains("no task on a manages this resource")
     );
     assert!(engine(1, &["plan", "--target", "c"]).contains("matches no host"));

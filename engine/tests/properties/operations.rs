@@ -87,8 +87,7 @@ impl Model {
                 let before = self.deployed();
                 self.version += 1;
                 self.deploy(false);
-                // The health check is a command, so the undo is partial.
-                assert_eq!(self.run("undo --yes"), 2, "{}", self.log);
+                assert_eq!(self.run("undo --yes"), 0, "{}", self.log);
                 assert_eq!(self.deployed(), before, "{}", self.log);
             }
             6 => {

@@ -175,13 +175,17 @@ fn check(seed: u64) {
         let command = if is_last || rng.below(2) == 0 { PRUNE } else { "apply --yes site.yaml" };
         let (code, output) = host.try_run(command, &[]);
         log += &format!("== {command}\n{output}");
-        // A key that has outlived its task is work left.
-        let has_kept_key = output.contains("access is not revoked");
-        let expected = if has_kept_key { 2 } else { 0 };
+        // What existed before its task, and has outlived it, is work left.
+        let is_incomplete = output.contains("the prune is incomplete");
+        assert!(!is_incomplete || output.contains("already existed"), "{log}");
+        let expected = if is_incomplete { 2 } else { 0 };
         assert_eq!(code, Some(if fails_at.is_some() { 3 } else { expected }), "{log}");
         if fails_at.is_none() {
-            let drift =
-                if command == PRUNE && !has_kept_key { "drift" } else { "drift --ignore=SSH\t*" };
+            if is_incomplete {
+                host.run(2, "drift");
+                host.run(0, "project settle --yes --resource=*\t* --keep");
+            }
+            let drift = if command == PRUNE { "drift" } else { "drift --ignore=SSH\t*" };
             let (code, drift) = host.try_run(drift, &[]);
             assert!(code == Some(0) && drift.contains("Drift: none on 1 host."), "{log}\n{drift}");
         }

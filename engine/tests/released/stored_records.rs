@@ -1,4 +1,4 @@
-//! The records that commits 9a7c455f and 907c5814 wrote still work: ledger 2, undo data 1, journals, pending
+//! The records that commits 9a7c455f, 907c5814 and b45ef686 wrote still work: ledgers, undo data, journals, pending
 //! handlers, fact snapshots, saved plans and machine records.
 
 use crate::support::project::Project;
@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::Path;
 
 const APPLY: &str = "apply --yes -i hosts site.yaml --project shop";
-const RELEASES: [&str; 2] = ["9a7c455f", "907c5814"];
+const RELEASES: [&str; 3] = ["9a7c455f", "907c5814", "b45ef686"];
 const UNDO: &str = "undo --yes -i hosts --project shop";
 const HOSTS_AFTER_RUN: &str =
     "old\nnew\n# BEGIN ANSIBLE MANAGED BLOCK\nours\n# END ANSIBLE MANAGED BLOCK\n";
@@ -91,7 +91,8 @@ fn prune_removes_only_what_the_recorded_run_created() {
         assert_eq!(project.lines("out/hosts").len(), 5);
 
         project.write("site.yaml", "- {hosts: all, gather_facts: false, tasks: []}");
-        let output = project.run(0, &format!("{APPLY} --prune --prune-max 99"));
+        // What existed before the recorded run is work left.
+        let output = project.run(2, &format!("{APPLY} --prune --prune-max 99"));
         assert_eq!(output_files(&project), ["hosts", "motd"], "{output}");
         assert_eq!(project.lines("out/hosts"), ["old"], "{output}");
     }

@@ -44,8 +44,19 @@ fn apply_then_prune(before: &str, by_hand: &str, after: &str) -> (Project, Strin
         project.run(0, APPLY);
     }
     write_playbook(&project, after);
-    let output = project.run(0, PRUNE);
+    let output = prune(&project);
     (project, output)
+}
+
+/// Prunes, and checks that the exit code tells whether work is left. The output names all that is kept.
+fn prune(project: &Project) -> String {
+    let (code, output) = project.try_run(&format!("{PRUNE} -v"), &[]);
+    assert_eq!(
+        code,
+        Some(if output.contains("the prune is incomplete") { 2 } else { 0 }),
+        "{output}"
+    );
+    output
 }
 
 fn exists(project: &Project, name: &str) -> bool {
@@ -142,7 +153,8 @@ fn a_task_that_was_not_evaluated_keeps_its_resources() {
         format!("\n  - block: [ping: ]\n    rescue:{}", task.replace("\n  ", "\n    ")),
     ] {
         let (project, output) = apply_then_prune(task, "true", &after);
-        assert!(exists(&project, "own") && output.contains("this run did not evaluate it"), "{after}\n{output}");
+        let is_named = ["this run did not evaluate it", "may still declare"].iter().any(|it| output.contains(it));
+        assert!(exists(&project, "own") && is_named, "{after}\n{output}");
     }
 }
 
@@ -245,7 +257,7 @@ fn a_ledger_of_c0b52f9c_prunes_only_what_it_proves() {
         .unwrap();
 
     assert!(project.run(0, "drift -i hosts").contains("Not checked: 1 task"));
-    let output = project.run(0, PRUNE);
+    let output = prune(&project);
     assert_eq!(
         ["conf", "link", "secret"].map(|name| exists(&project, name)),
         [false, false, true],
@@ -350,7 +362,7 @@ fn the_new_size_of_a_file_decides_whether_its_references_count() {
         write_playbook(&project, main);
         let plan = project.run(0, "plan -i hosts site.yaml --project shop --prune --prune-max 99");
         assert_eq!(plan.contains("refers to it"), is_kept, "{plan}");
-        project.run(0, PRUNE);
+        project.run(if is_kept { 2 } else { 0 }, PRUNE);
         assert_eq!(exists(&project, "own"), is_kept);
     }
 }

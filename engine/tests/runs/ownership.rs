@@ -126,10 +126,10 @@ fn an_undo_restores_ownership_even_after_a_rename() {
     project.run(0, "apply -y -i hosts --project old -e team=ann,eve");
     project.run(0, "apply -y -i hosts --project old -e team=ann,bob --prune");
     project.run(0, "project rename -i hosts old new");
-    project.run(2, "undo -y -i hosts --project new");
+    project.run(0, "undo -y -i hosts --project new");
     assert!(project.run(2, "drift -i hosts").contains("no longer declared, but still exists"));
     project.write("admins", "ann\neve\nbob\n");
-    project.run(0, "apply -y -i hosts --project new -e team=ann --prune");
+    project.run(2, "apply -y -i hosts --project new -e team=ann --prune");
     assert_eq!(project.lines("admins"), ["ann", "bob"], "bob was added again by hand");
 }
 
@@ -155,7 +155,7 @@ fn only_adopted_resources_are_pruned() {
     let output = project.run(0, "project adopt -y -i hosts --resource line\t?eve*");
     let directory = project.path("").display().to_string();
     insta::assert_snapshot!(output.replace(&directory, ""));
-    project.run(0, "apply -y -i hosts -e team=ann --prune");
+    project.run(2, "apply -y -i hosts -e team=ann --prune");
     assert_eq!(project.lines("admins"), ["root", "bob", "ann"]);
 }
 

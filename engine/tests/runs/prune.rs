@@ -67,7 +67,7 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
     let before = site.read("state/engine/ledger.json");
     let plan = site.engine(
         2,
-        &project_args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"),
+        &project_args(&[&["plan", "-v", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"),
     );
     for part in [
         "no longer declared:",
@@ -75,7 +75,7 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         "/conf/a",
         "/root/key",
         "/root/hosts",
-        "removes line 2 \"ours\"",
+        "-ours",
         "/conf/touched is no longer declared but is kept: it was changed since",
         "/conf is no longer declared but is kept: it contains touched",
         "/there is no longer declared but is kept: it already existed before this project managed it",
@@ -105,7 +105,7 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
     assert!(format("junit").contains("<testsuite name=\"no longer declared\""));
 
     let output =
-        site.engine(0, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
+        site.engine(2, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(
         output.contains("no longer declared") && output.contains("was changed since"),
         "{output}"
@@ -116,18 +116,13 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
         [false, false, true, true, true, true]
     );
     assert_eq!(site.read("root/hosts"), "theirs\n");
-    let plan = site.engine(
-        0,
-        &project_args(&[&["plan", "--detailed-exitcode"], &PRUNE[..]].concat(), "less.yaml"),
-    );
+    let plan = site.engine(0, &project_args(&[&["plan"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(
-        plan.contains("no changes") && plan.contains("conf/touched"),
-        "resources that can still be pruned are listed again:\n{plan}"
+        ["no changes", "conf/touched", "already existed"].iter().all(|part| plan.contains(part)),
+        "what is kept stays work left:\n{plan}"
     );
-    assert!(
-        !plan.contains("already existed"),
-        "resources that can never be pruned are not listed again:\n{plan}"
-    );
+    let settle = ["project", "settle", "--yes", "--project", "shop", "--keep"];
+    site.engine(0, &[&settle[..], &["--resource", "file */there"]].concat());
     std::fs::remove_file(site.path("root/conf/touched")).unwrap();
     site.engine(0, &project_args(&[&["apply", "--yes"], &PRUNE[..]].concat(), "less.yaml"));
     assert!(!exists("conf"));
@@ -138,7 +133,7 @@ fn undeclared_resources_are_removed_and_modified_ones_kept() {
 fn a_saved_plan_removes_what_was_reviewed() {
     let site = site();
     site.engine(0, &project_args(&["apply", "--yes"], "site.yaml"));
-    for (touched, code) in [(true, 5), (false, 0)] {
+    for (touched, code) in [(true, 5), (false, 2)] {
         site.engine(
             0,
             &project_args(&[&["plan", "--out", "plan.json"], &PRUNE[..]].concat(), "less.yaml"),
@@ -238,11 +233,9 @@ fn skipped_tasks_still_declare_their_resources() {
     site.write("site.yaml", &tasks("false"));
     let output =
         site.engine(0, &project_args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
-    let unevaluated_line = output
-        .lines()
-        .find(|line| line.ends_with("this run did not evaluate it"))
-        .unwrap_or_default();
-    assert_eq!(unevaluated_line.matches("file /").count(), 4, "{output}");
+    // A condition has switched three tasks off. The one that its tag leaves out is no work left.
+    let undecided = output.lines().find(|line| line.contains("may still declare"));
+    assert_eq!(undecided.unwrap_or_default().matches("file /").count(), 3, "{output}");
     assert!(output.contains("no changes"), "{output}");
 
     let fails =

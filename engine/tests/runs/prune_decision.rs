@@ -43,13 +43,13 @@ fn a_task_that_is_known_only_after_apply_hides_no_other_removal() {
 }
 
 #[test]
-fn a_tree_is_one_removal_and_a_kept_directory_is_reported_once() {
+fn a_directory_that_stays_for_foreign_files_is_no_work_left() {
     let team = Team::new();
     team.commit("1", &["ann"]);
     team.run(0, PRUNE);
     team.write("hosts/web1/releases/1/cache", "");
     team.commit("2", &["ann"]);
-    assert!(team.run(0, PRUNE).contains("it contains cache"));
+    assert!(team.run(0, &format!("{PRUNE} -v")).contains("it contains cache"));
     assert!(!team.path("hosts/web1/releases/1/file-1").exists());
     assert!(!team.path("hosts/web2/releases/1").exists());
     for command in [PRUNE, "plan"] {
@@ -138,7 +138,7 @@ fn a_prune_that_keeps_an_edited_key_is_incomplete() {
         .replace("ssh-ed25519 AAAAbob", "no-pty ssh-ed25519 AAAAbob");
     team.write("hosts/db/keys", keys + "\n");
     team.commit("1", &["ann"]);
-    assert!(team.run(2, PRUNE).contains("db: access is not revoked"));
+    assert!(team.run(2, PRUNE).contains("db: the prune is incomplete"));
     team.run(2, "drift");
     team.run(0, "project settle --yes --resource SSH\t*bob* --keep");
     team.run(0, PRUNE);

@@ -91,7 +91,7 @@ fn a_file_stays_while_a_kept_file_refers_to_it() {
     );
     project.run(0, "apply -y -i localhost, -c local -e files=site,key,tls.conf,other");
     project.write("site", format!("key {}; include tls.conf;", project.path("key").display()));
-    project.run(0, "apply -y -i localhost, -c local -e files=new --prune");
+    project.run(2, "apply -y -i localhost, -c local -e files=new --prune");
     assert_eq!(
         ["key", "tls.conf", "other"].map(|name| project.path(name).exists()),
         [true, true, false]
@@ -105,9 +105,9 @@ fn a_skipped_item_of_an_include_protects_only_itself() {
         "user.yaml",
         "- {copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, when: item not in guests}",
     );
-    for (team, guests) in [("abc", "c"), ("ac", "c"), ("ac", "ac")] {
+    for (team, guests, code) in [("abc", "c", 0), ("ac", "c", 0), ("ac", "ac", 2)] {
         project.run(
-            0,
+            code,
             &format!("apply -y -i localhost, -c local --prune -e team={team} -e guests={guests}"),
         );
     }
@@ -126,7 +126,8 @@ fn a_skipped_task_file_does_not_protect_another_role() {
     for (roles, extra) in [("base, guest", true), ("base", false)] {
         project
             .write("site.yaml", format!("- {{hosts: a, gather_facts: false, roles: [{roles}]}}"));
-        project.run(0, &format!("apply -y -i hosts --prune -e extra={extra}"));
+        project
+            .run(if extra { 0 } else { 2 }, &format!("apply -y -i hosts --prune -e extra={extra}"));
     }
     assert_eq!(["base.conf", "guest.conf"].map(|name| project.path(name).exists()), [true, false]);
 }
@@ -150,9 +151,9 @@ fn a_new_skipped_item_does_not_protect_a_leaver() {
     let project = Project::with_tasks(
         " [{copy: {dest: '{{ playbook_dir }}/{{ item }}', content: x}, loop: '{{ team | list }}', when: item not in guests}]",
     );
-    for (team, guests) in [("abc", "d"), ("acd", "cd")] {
+    for (team, guests, code) in [("abc", "d", 0), ("acd", "cd", 2)] {
         project.run(
-            0,
+            code,
             &format!("apply -y -i localhost, -c local --prune -e team={team} -e guests={guests}"),
         );
     }

@@ -136,7 +136,7 @@ fn a_saved_plan_that_keeps_an_edited_key_is_incomplete() {
     team.write("hosts/db/keys", keys + "\n");
     team.commit("1", &["ann"]);
     team.run(0, "plan --prune --out .state/plan.json");
-    assert!(team.run(2, "apply --yes .state/plan.json").contains("db: access is not revoked"));
+    assert!(team.run(2, "apply --yes .state/plan.json").contains("db: the prune is incomplete"));
 }
 
 #[test]

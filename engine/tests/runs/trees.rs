@@ -147,7 +147,7 @@ fn an_agent_that_is_killed_during_a_write_leaves_whole_files_and_no_leftovers() 
             project.run(0, &format!("{retry} --yes --skip-tags limit"));
             assert!(contents(&project, "out") == source);
         }
-        let output = project.run(2, "undo --yes");
+        let output = project.run(0, "undo --yes");
         assert!(!project.path("out").exists(), "{output}");
     }
 }

@@ -129,7 +129,7 @@ fn what_stays_is_listed_before_and_after() {
         assert_eq!(output.matches(text).count(), 2, "{text}: {output}");
     }
     assert!(output.contains("The undo is partial"), "{output}");
-    assert!(output.contains("`Look`: these commands reported no change"), "{output}");
+    assert!(!output.contains("`Look`"), "{output}");
     assert_eq!(conf_contents(&project), ["edited", "by hand"]);
     assert!(project.path("b/data/upload").exists() && !project.path("a/data").exists());
     assert!(project.run(2, UNDO).contains("Nothing more can be undone"));

@@ -260,7 +260,7 @@ mod tests {
         );
         progress.show_output("c", "50 %\x1b[2J", &tally);
         let line = progress.waiting_line(&tally, p).unwrap();
-        assert!(line.contains("so far  c | 50 %") && !line.contains('\x1b'), "{line}");
+        assert!(line.ends_with("so far"), "a log has no output of commands: {line}");
         progress.reset_silence_timer();
         assert_eq!(progress.waiting_line(&tally, p), None);
     }

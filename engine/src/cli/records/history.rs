@@ -191,6 +191,9 @@ fn format_host_runs(
             let _ = writeln!(out, "      {}  {task}", escape_single_line(&resources));
         }
     }
+    if rows.is_empty() {
+        let _ = writeln!(out, "  {}", paint.dim("nothing was applied"));
+    }
     out
 }
 

@@ -51,7 +51,7 @@ pub(crate) mod report;
 mod required_resources;
 pub(crate) mod revoked;
 mod role;
-pub(crate) mod run_changes;
+mod run_changes;
 pub(crate) mod run_log;
 pub(crate) mod run_numbers;
 pub(crate) mod scope;

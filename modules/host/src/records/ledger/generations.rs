@@ -3,11 +3,11 @@
 
 use super::creations::Creations;
 use super::final_state::{RunActivity, positions_by_task};
+use super::model::RunChanges;
 use super::model::RunOutcome;
 use super::model::{Commit, Deployment, FileGroup, Ledger, RecordedRun, TaskStatus};
 use super::replay::ModuleRegistry;
 use super::report::RunReport;
-use super::run_changes::RunChanges;
 use super::scope::RunScope;
 use super::source::InventoryId;
 use super::tracker::Declaration;

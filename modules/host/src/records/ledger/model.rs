@@ -78,7 +78,7 @@ pub(super) struct RecordedRun {
     pub(super) playbooks: BTreeSet<String>,
     /// `None` for the runs of earlier releases.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(super) changes: Option<super::run_changes::RunChanges>,
+    pub(super) changes: Option<RunChanges>,
 }
 
 /// The git commit that a run was started from.
@@ -750,4 +750,16 @@ pub enum Verdict {
     Undecided,
     /// It still exists, so its resources stay.
     Skipped,
+}
+
+/// The first tasks of a run that have changed something.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RunChanges {
+    /// Each task's name, the labels of its first changed resources, and the number of the others.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub tasks: Vec<(String, Vec<String>, usize)>,
+    /// The number of further tasks.
+    #[serde(skip_serializing_if = "is_default")]
+    pub omitted_tasks: usize,
 }

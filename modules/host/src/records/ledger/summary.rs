@@ -205,5 +205,5 @@ pub struct Summary {
     /// What each run has changed, by run ID. Earlier releases did not record it.
     #[doc(hidden)]
     #[serde(default)]
-    pub changes: BTreeMap<String, super::run_changes::RunChanges>,
+    pub changes: BTreeMap<String, super::model::RunChanges>,
 }

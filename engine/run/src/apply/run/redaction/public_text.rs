@@ -59,7 +59,9 @@ impl PublicText {
                 pieces.insert(line.trim().to_owned());
                 for token in line.split(ends_token).filter(|it| it.len() <= MAX_TOKEN_BYTES) {
                     let ends = token.match_indices('/').map(|(at, _)| at).chain([token.len()]);
-                    pieces.extend(ends.map(|end| token[..end].to_owned()));
+                    // A host repeats a name with another version, as the old target of a link.
+                    let stems = token.match_indices(['-', '_', '.']).map(|(at, _)| at + 1);
+                    pieces.extend(ends.chain(stems).map(|end| token[..end].to_owned()));
                 }
             }
             Index { folded: caseless::fold(&strings.join("\n")), pieces }
@@ -106,7 +108,9 @@ impl PublicText {
         };
         let mut end = found.end;
         for character in text[found.end..].chars().take(MAX_TOKEN_BYTES).take_while(in_token) {
-            if !character.is_alphanumeric() && is_public(end) {
+            if !character.is_alphanumeric()
+                && (is_public(end) || is_public(end + character.len_utf8()))
+            {
                 return true;
             }
             end += character.len_utf8();
