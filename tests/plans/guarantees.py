@@ -55,6 +55,9 @@ class Site:
             (directory / name).write_text(f"echo {name} >>log\n{text}\n")
         (directory / "library").mkdir()
         (directory / "library/database").write_text(LIBRARY_MODULE)
+        # A plan tells the project's sources from a build's output by what git tracks.
+        if shutil.which("git"):
+            subprocess.run(["git", "init", "-q", str(directory)], check=True)
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), partial(QuietHandler, directory=str(self.hosts)))
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
@@ -125,7 +128,7 @@ def check(site: Site, sequence: Sequence) -> str:
     expected = site.observe(sequence)
     site.prepare(sequence)
     before = site.observe(sequence)
-    plan_code, plan = site.run("plan", "-i", "inventory.yaml", "site.yaml", "--out", "plan.json", "--detailed-exitcode")
+    plan_code, plan = site.run("plan", "-v", "-i", "inventory.yaml", "site.yaml", "--out", "plan.json", "--detailed-exitcode")
     if site.observe(sequence) != before:
         raise Violation(1, "the plan changed a host", plan)
     if plan_code == EXIT_FAILED == direct_code:

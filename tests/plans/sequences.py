@@ -17,6 +17,7 @@ SCRIPTS = {
     "init": "touch initialised",
     "restart": "true",
     "upgrade": "echo upgraded >conf",
+    "compile": "mkdir -p ../../dist; cat version >../../dist/app.js",
     "add_visitor": "id visitor || useradd -N visitor",
 }
 # Its name is also that of a built-in kind of resource.
@@ -74,6 +75,7 @@ def ask(**keywords: Any) -> Task:
 DIRECTORY: Task = {"file": {"path": path("app"), "state": "directory", "mode": "0755"}}
 PROBE = script("flaky", register="probe", ignore_errors=True)
 STAT: Task = {"stat": {"path": path("conf")}, "register": "conf"}
+KEEP = write("conf", "ours", register="kept")
 CONFIGURE = [DIRECTORY, write("app/conf", "ours")]
 SHOP_UNIT: Task = {"copy": {"dest": "/etc/systemd/system/shop.service", "content": "[Service]\nExecStart=/bin/sleep infinity\n"}}
 
@@ -126,7 +128,7 @@ FAMILIES = {
             "delete": [shell("rm -f conf")],
             "substitute": [shell("sed -i s/stock/patched/ conf")],
             "protect": [shell("chmod 600 conf")],
-            "create_once": [shell("echo first >conf", creates="conf")],
+            "create_once": [shell("echo create_once >>log; echo first >conf", creates="conf")],
             "edit": [{"lineinfile": {"path": path("conf"), "line": "extra", "create": True, "mode": "0644"}}],
             "seed": [{"copy": {"dest": path("conf"), "content": "seed\n", "force": False}}],
             "back_up": [{"copy": {"src": path("conf"), "dest": path("conf.old"), "remote_src": True, "mode": "0644"}}],
@@ -155,6 +157,39 @@ FAMILIES = {
             "once": [script("init", run_once=True)],
         },
         drifts=["rm -rf app", "rm -f duty app.conf"],
+    ),
+    # A result reaches a condition in every way that it can.
+    "results": Family(
+        steps={
+            "upgrade": [script("upgrade")],
+            "direct": [KEEP, script("restart", when="kept.changed")],
+            "alias": [KEEP, script("restart", when="is_stale", vars={"is_stale": "{{ kept.changed }}"})],
+            "fact": [
+                KEEP,
+                {"set_fact": {"must_restart": "{{ is_stale }}"}, "vars": {"is_stale": "{{ kept.changed }}"}},
+                script("restart", when="must_restart"),
+            ],
+            "peer": [KEEP, script("restart", when="hostvars['a'].kept.changed")],
+            "once": [{**KEEP, "run_once": True}, script("restart", when="kept.changed")],
+            "environment": [
+                {"command": "id -u", "register": "account", "changed_when": False},
+                script("migrate", environment={"ACCOUNT": "{{ account.stdout | default('') }}"}),
+            ],
+            "guarded": [{"command": {"cmd": "sh ../../init", "chdir": "{{ d }}", "creates": "initialised"}}],
+            "unguard": [remove("initialised")],
+        },
+        drifts=["echo edited >conf", "rm -f initialised"],
+    ),
+    "controller": Family(
+        steps={
+            "compile": [script("compile", run_once=True)],
+            "send": [{"copy": {"src": "dist/app.js", "dest": path("app.js"), "mode": "0644"}}],
+            "send_all": [{"copy": {"src": "{{ item }}", "dest": path(""), "mode": "0644"}, "with_fileglob": "dist/*.js"}],
+            "read": [write("seen", "{{ lookup('file', 'dist/app.js') }}")],
+            "migrate": [script("migrate")],
+        },
+        drifts=["echo 2 >version", "rm -f app.js seen"],
+        reset="echo 1 >version; mkdir -p ../../dist; echo 0 >../../dist/app.js",
     ),
     "http": Family(
         steps={

@@ -1,5 +1,6 @@
 //! File access on the controller: reads the user's input files and writes output files.
 
+mod build_output;
 pub mod checkout;
 mod decode;
 pub(crate) mod encrypted;

@@ -37,6 +37,7 @@ use crate::event::{Changed, Status};
 use fingerprint::Fingerprint;
 use indexmap::IndexMap;
 use protocol::change::{Action, PartialContent};
+use protocol::model::format1::may_be_same_text;
 use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
@@ -207,6 +208,27 @@ mod json {
     }
 }
 
+impl PlannedField {
+    /// Returns the old and the new text, or as much of both as the diff has.
+    fn both_sides(&self) -> Option<(String, String)> {
+        let Some(diff) = &self.diff else {
+            return Some((self.before.as_str()?.to_owned(), self.after.as_str()?.to_owned()));
+        };
+        let side = |sign: char| {
+            let (mut text, mut is_own) = (String::new(), false);
+            for line in diff.split_inclusive('\n') {
+                if line.starts_with('\\') && is_own {
+                    text.pop();
+                }
+                is_own = line.starts_with([' ', sign]);
+                text.extend(is_own.then(|| &line[1..]));
+            }
+            text
+        };
+        Some((side('-'), side('+')))
+    }
+}
+
 impl PlannedChange {
     /// Returns the kind of the resource.
     #[doc(hidden)]
@@ -240,9 +262,14 @@ impl PlannedChange {
                 && field.diff.is_none()
                 && matches!(field.after, Value::Str(_))
         };
+        let may_be_same = |field: &PlannedField| {
+            self.action == Action::Update
+                && field.partial == Some(PartialContent::Gaps)
+                && field.both_sides().is_some_and(|(old, new)| may_be_same_text(&old, &new))
+        };
         let is_uncertain = self.brought_by.is_none()
             && !self.fields.is_empty()
-            && self.fields.iter().all(is_word_diff);
+            && self.fields.iter().all(|field| is_word_diff(field) || may_be_same(field));
         is_uncertain.then_some("may need no change")
     }
 

@@ -110,6 +110,8 @@ pub(crate) struct Agent {
     pub(crate) pending_handlers: Vec<PendingHandler>,
     /// The result of the lock request that the agent was started with.
     pub(crate) lock_result: Option<LockResponse>,
+    /// Set once the agent has the run's lock, or is known to need none.
+    pub(crate) has_joined_run: tokio::sync::OnceCell<()>,
     /// Messages for the user about the state stored on the host.
     pub(crate) notices: Vec<String>,
     /// True once the agent's login is recorded, so that it can be restarted.
@@ -258,6 +260,7 @@ impl Agent {
             file_system_id,
             pending_handlers,
             lock_result: lock_response,
+            has_joined_run: Default::default(),
             notices,
             link,
             frames,
@@ -397,7 +400,7 @@ impl Agent {
             FromAgent::PlanUseRecorded(Ok(previous_use)) => Ok(previous_use),
             FromAgent::PlanUseRecorded(Err(why)) => Err(Box::new(Diagnostic::new(
                 Kind::Failed,
-                format!("cannot determine whether the plan was already applied: {why}"),
+                format!("cannot record the use of the plan: {why}"),
             ))),
             _ => Err(agent_exited_error()),
         }

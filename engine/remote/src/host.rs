@@ -31,6 +31,14 @@ use transport::{
 
 type Agents = HashMap<Option<Become>, Arc<SharedOnce<Arc<Agent>>>>;
 
+/// When a new agent takes the run's lock on its host.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Locking {
+    AtOnce,
+    /// Before the first request that needs it.
+    Later,
+}
+
 /// A host that is used in this run.
 pub(crate) struct Host {
     connection: Connection,
@@ -94,6 +102,8 @@ impl Host {
                 Kind::Unreachable,
                 format!("{}{LOGIN_REFUSED_MESSAGE}", self.connection.host),
             )))
+        } else if request.needs_no_lock {
+            self.start_if_needed(shared, self.become_user(user), Locking::Later).await
         } else if retries > 0 {
             Box::pin(self.reconnected_agent(shared, self.become_user(user), retries)).await
         } else {
@@ -433,7 +443,15 @@ impl Host {
         {
             return Box::pin(other_connection.send_to_overlay_holder(shared, user, message)).await;
         }
-        let agent = self.agent(shared, self.become_user(user)).await?;
+        let agent = match self.agent(shared, self.become_user(user)).await {
+            // The plan may create the user. The task itself reports it if nothing does.
+            Err(error) if error.kind == Kind::NoUser => self
+                .overlay_holders
+                .overlay_holder_for(&self.started_agents())
+                .await
+                .ok_or(error)?,
+            agent => agent?,
+        };
         let _overlay_lock = self.overlay_holders.move_overlay_to(&agent).await?;
         agent.send(&message).await
     }
@@ -479,8 +497,21 @@ impl Host {
         shared: &Arc<Shared>,
         user: Option<&Become>,
     ) -> Result<Arc<Agent>> {
+        let agent = self.start_if_needed(shared, user, Locking::AtOnce).await?;
+        if !agent.has_joined_run.initialized() {
+            Box::pin(self.join_run(shared, &agent, user)).await?;
+        }
+        Ok(agent)
+    }
+
+    async fn start_if_needed(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        user: Option<&Become>,
+        locking: Locking,
+    ) -> Result<Arc<Agent>> {
         let slot = self.agents().entry(user.cloned()).or_default().clone();
-        let start = || self.clone().boxed_start(shared.clone(), user.cloned());
+        let start = || self.clone().boxed_start(shared.clone(), user.cloned(), locking);
         slot.get_or_create(|agent| agent.is_alive(), start).await
     }
 
@@ -489,8 +520,9 @@ impl Host {
         self: Arc<Self>,
         shared: Arc<Shared>,
         user: Option<Become>,
+        locking: Locking,
     ) -> BoxFuture<'static, Result<Arc<Agent>>> {
-        Box::pin(async move { self.start(&shared, user.as_ref()).await })
+        Box::pin(async move { self.start(&shared, user.as_ref(), locking).await })
     }
 
     /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes
@@ -500,20 +532,21 @@ impl Host {
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         user: Option<&Become>,
+        locking: Locking,
     ) -> Result<Arc<Agent>> {
         // Hold one permit for both steps: ssh closes a connection that is idle for a minute, and
         // logging in to many hosts can take that long.
         let _permit = shared.connecting.acquire().await.map_err(semaphore_closed_error)?;
         let transport = self.transport(shared).await?;
-        let mut started = match self.start_via(&transport, shared, user).await {
+        let mut started = match self.start_via(&transport, shared, user, locking).await {
             Err(StartError::NoDirectory(error)) => {
                 self.install_shared_agent(&self.launcher(shared, &transport), user, *error).await?;
-                self.start_via(&transport, shared, user).await?
+                self.start_via(&transport, shared, user, locking).await?
             }
             Err(_) if self.has_no_agents() && !transport.is_alive().await => {
                 self.disconnect().await;
                 let transport = self.transport(shared).await?;
-                self.start_via(&transport, shared, user).await?
+                self.start_via(&transport, shared, user, locking).await?
             }
             other => other?,
         };
@@ -528,27 +561,44 @@ impl Host {
         }
         started.started_as = user.cloned();
         let agent = Arc::new(started);
-        let pending_handlers = match shared.locking_run() {
-            Some(locking_run) => {
-                let pending_handlers =
-                    locking_run.acquire_lock(&self.connection.host, &agent).await?;
-                agent.request_task_owners().await;
-                pending_handlers
-            }
-            None => agent.pending_handlers.clone(),
-        };
-        self.restore_state(&agent).await?;
-        if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
-            resumed.recheck_interrupted(&self.connection.host, &login).await?;
-        }
-        agent
-            .notices
-            .iter()
-            .for_each(|notice| shared.emit_warning(format!("{}: {notice}", self.connection.host)));
-        if shared.pending_handlers.synchronize(&agent, &pending_handlers).await? {
-            shared.logins.record(&agent, &self.connection, user);
+        if locking == Locking::AtOnce {
+            self.join_run(shared, &agent, user).await?;
         }
         Ok(agent)
+    }
+
+    /// Takes the run's lock through an agent if the run needs one, and then reads what earlier runs
+    /// have left. Does nothing the second time.
+    async fn join_run(
+        self: &Arc<Self>,
+        shared: &Arc<Shared>,
+        agent: &Arc<Agent>,
+        user: Option<&Become>,
+    ) -> Result<()> {
+        let host = &self.connection.host;
+        let join = || async {
+            let pending_handlers = match shared.locking_run() {
+                Some(locking_run) => {
+                    let pending_handlers = locking_run.acquire_lock(host, agent).await?;
+                    agent.request_task_owners().await;
+                    pending_handlers
+                }
+                None => agent.pending_handlers.clone(),
+            };
+            self.restore_state(agent).await?;
+            if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {
+                resumed.recheck_interrupted(host, &login).await?;
+            }
+            agent
+                .notices
+                .iter()
+                .for_each(|notice| shared.emit_warning(format!("{host}: {notice}")));
+            if shared.pending_handlers.synchronize(agent, &pending_handlers).await? {
+                shared.logins.record(agent, &self.connection, user);
+            }
+            Ok(())
+        };
+        agent.has_joined_run.get_or_try_init(join).await.copied()
     }
 
     /// Returns the login user's agent, if it is running.
@@ -562,10 +612,11 @@ impl Host {
         transport: &Transport,
         shared: &Arc<Shared>,
         user: Option<&Become>,
+        locking: Locking,
     ) -> Result<Agent, StartError> {
         let host = &self.connection.host;
         let start_agent = async {
-            let locking_run = shared.locking_run();
+            let locking_run = shared.locking_run().filter(|_| locking == Locking::AtOnce);
             let claim = locking_run.as_deref().map(|locking_run| &locking_run.claim);
             let started =
                 self.start_process(&self.launcher(shared, transport), user, claim).await?;

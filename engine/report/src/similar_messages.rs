@@ -2,14 +2,15 @@
 
 use std::borrow::Cow;
 
-/// Replaces a host's name in text that covers several hosts, using playbook syntax.
-pub(crate) const HOSTNAME_PLACEHOLDER: &str = "{{ inventory_hostname }}";
+/// Replaces a host's name in text that covers several hosts. Template syntax would look like a variable
+/// that somebody forgot to render.
+pub(crate) const HOSTNAME_PLACEHOLDER: &str = "‹host›";
 /// Replaces IP addresses when messages are compared.
 const ADDRESS_PLACEHOLDER: &str = "(address)";
 /// Replaces the host's name when messages are compared.
 const GENERIC_HOST: &str = "the host";
 
-/// Replaces the host's name, as a whole word, with `{{ inventory_hostname }}`. Returns `None` if
+/// Replaces the host's name, as a whole word, with `‹host›`. Returns `None` if
 /// the name does not occur, or if the text already contains that placeholder, which would be
 /// ambiguous.
 pub(crate) fn replace_host_name(text: &str, host: &str) -> Option<String> {
@@ -74,15 +75,11 @@ mod tests {
     #[test]
     fn only_whole_words_match_the_host_name() {
         for (text, host, expected) in [
-            ("/srv/web-1/x", "web-1", Some("/srv/{{ inventory_hostname }}/x")),
-            (
-                "web-1 and web-1.example.org",
-                "web-1",
-                Some("{{ inventory_hostname }} and {{ inventory_hostname }}.example.org"),
-            ),
+            ("/srv/web-1/x", "web-1", Some("/srv/‹host›/x")),
+            ("web-1 and web-1.example.org", "web-1", Some("‹host› and ‹host›.example.org")),
             ("web-10 and my-web-1", "web-1", None),
             ("web-1web-1", "web-1", None),
-            ("{{ inventory_hostname }} is web-1", "web-1", None),
+            ("‹host› is web-1", "web-1", None),
             ("nothing", "web-1", None),
         ] {
             assert_eq!(replace_host_name(text, host).as_deref(), expected, "{text}");

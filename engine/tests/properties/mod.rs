@@ -131,7 +131,7 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             hosts = line;
         }
         // File content is indented further.
-        let signs = if indent == 4 { &["?"][..] } else { &["+", "~", "-", "!", "x"] };
+        let signs = if indent == 4 { &["?"][..] } else { &["+", "~", "-", "!", "x", "?"] };
         let Some((sign, rest)) = trimmed
             .split_once(' ')
             .filter(|(sign, _)| matches!(indent, 2 | 4) && signs.contains(sign))
@@ -146,7 +146,7 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         if sign == "x" {
             continue;
         }
-        if sign == "?" || rest.contains("  (may need no change)") {
+        if sign == "?" {
             uncertain_tasks.extend(hosts.split(", ").map(|host| format!("{host}: {task}")));
             continue;
         }
@@ -157,10 +157,7 @@ fn parse_resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
         for host in hosts.split(", ") {
             // An entry that differs only by host name is printed once for all hosts.
             certain.extend(names.iter().map(|name| {
-                format!(
-                    "{host}: {task}: {sign} {kind} {}",
-                    name.replace("{{ inventory_hostname }}", host)
-                )
+                format!("{host}: {task}: {sign} {kind} {}", name.replace("‹host›", host))
             }));
         }
     }

@@ -17,8 +17,10 @@ pub use crate::compat::files_planned::*;
 #[derive(Default)]
 struct PlannedChanges {
     paths: BTreeMap<PathBuf, State>,
-    /// Tasks that ran, or would run, and may create files.
-    creators: Vec<PossibleCreator>,
+    /// Noun phrases for the steps that may create files which they do not name, in order.
+    creators: Vec<String>,
+    /// The last of those steps that may also rewrite files, as a build does.
+    opaque_step: Option<String>,
     /// Their files are still read as they are now, but are no fixed inputs of the apply.
     rewritten_trees: Vec<PathBuf>,
 }
@@ -39,14 +41,6 @@ enum State {
     Unknown(String),
 }
 
-/// A task that may create arbitrary files.
-struct PossibleCreator {
-    /// A noun phrase that describes the task in messages.
-    name: String,
-    /// The task's arguments, which often mention the files that it creates.
-    arguments_text: String,
-}
-
 /// The result of looking up a path, or the first of several paths.
 #[derive(Debug, PartialEq, Eq)]
 pub enum PathLookup {
@@ -61,6 +55,7 @@ pub enum PathLookup {
 static PLANNED: RwLock<PlannedChanges> = RwLock::new(PlannedChanges {
     paths: BTreeMap::new(),
     creators: Vec::new(),
+    opaque_step: None,
     rewritten_trees: Vec::new(),
 });
 
@@ -87,6 +82,7 @@ fn private_file(path: &Path) -> String {
 /// Clears all planned changes of local files, for a new run.
 pub fn clear() {
     *write_planned() = PlannedChanges::default();
+    super::build_output::forget();
 }
 
 /// Records that a task creates a file with this content.
@@ -118,6 +114,38 @@ pub mod unstable {
         write_planned().rewritten_trees.push(absolute_path(path));
     }
 
+    /// Records that a step may create any file, but changes none that exists. `name` is a noun phrase.
+    pub fn record_possible_creator(name: &str) {
+        write_planned().creators.push(name.to_owned());
+    }
+
+    /// Checks that a file or tree whose content a task uses is not the output of an earlier step.
+    ///
+    /// # Errors
+    /// Returns the reason if it may be. That output is then no input of the plan.
+    pub fn require_unaffected(path: &Path) -> Result<(), String> {
+        let (absolute, planned) = (absolute_path(path), read_planned());
+        let is_planned = matches!(planned.paths.get(&absolute), Some(State::File { .. }));
+        let Some(step) = planned.opaque_step.clone().filter(|_| !is_planned) else { return Ok(()) };
+        drop(planned);
+        let output = crate::files::build_output::within(&absolute);
+        if output.is_empty() {
+            return Ok(());
+        }
+        let trees = &mut write_planned().rewritten_trees;
+        for tree in output {
+            if !trees.contains(&tree) {
+                trees.push(tree);
+            }
+        }
+        Err(format!("{}, which {step} may change", path.display()))
+    }
+
+    /// Returns an earlier step that may have written any file.
+    pub(crate) fn opaque_step() -> Option<String> {
+        read_planned().opaque_step.clone()
+    }
+
     /// Returns true if the plan changes a path, a directory above it, or anything below it.
     pub fn is_changed(path: &Path) -> bool {
         read_planned().is_changed(path)
@@ -133,7 +161,7 @@ pub mod unstable {
         let frozen = super::PlannedChanges {
             paths: planned.paths.iter().map(without_content).collect(),
             rewritten_trees: planned.rewritten_trees.clone(),
-            creators: Vec::new(),
+            ..Default::default()
         };
         move |path| frozen.is_changed(path)
     }
@@ -174,12 +202,12 @@ pub fn mark_content_unknown(path: &Path, dependency: &str) {
     write_planned().paths.insert(absolute_path(path), State::Unknown(dependency.to_owned()));
 }
 
-/// Records that a task called `name`, with the arguments `arguments`, would run and may create any
-/// local file.
-pub fn record_possible_writer(name: &str, arguments: &str) {
-    write_planned()
-        .creators
-        .push(PossibleCreator { name: name.to_owned(), arguments_text: arguments.to_owned() });
+/// Records that a task called `name` would run, and may write any local file that is not a source of
+/// the project. Its arguments make no difference.
+pub fn record_possible_writer(name: &str, _arguments: &str) {
+    let mut planned = write_planned();
+    planned.creators.push(name.to_owned());
+    planned.opaque_step = Some(name.to_owned());
 }
 
 /// Returns the first of the paths that exists once the planned changes are made, or `Open` if that
@@ -203,17 +231,14 @@ pub fn first_existing(paths: impl IntoIterator<Item = PathBuf>, files_only: bool
         .last()
         .filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_removed(path)));
     last.map_or(PathLookup::Missing, |creator| {
-        PathLookup::Open(format!(
-            "{}, which {} may create",
-            missing[missing.len() - 1].display(),
-            creator.name
-        ))
+        let path = missing[missing.len() - 1].display();
+        PathLookup::Open(format!("{path}, which {creator} may create"))
     })
 }
 
 /// Returns whether a path exists once the planned changes are made; with `files_only`, only a
-/// regular file counts. A missing path is `Open` (unknown until apply) only if the arguments of a
-/// task that may create files mention its name.
+/// regular file counts. A missing path is `Open` (unknown until apply) only if a step names it, so that
+/// the other candidates of a search stay certain.
 pub fn lookup(path: &Path, files_only: bool) -> PathLookup {
     read_planned().lookup(path, files_only)
 }
@@ -235,9 +260,13 @@ pub fn is_changed_below(directory: &Path) -> bool {
 /// Returns true if the plan changes or may create a path or anything below it. (`Open` means that
 /// the path's existence is unknown until apply.)
 pub(crate) fn is_affected(path: &Path) -> bool {
-    // Require an extension, because a short name often matches a task's arguments by chance.
-    let may_be_created =
-        || path.extension().is_some() && matches!(lookup(path, false), PathLookup::Open(_));
+    // Most words of a command line are not meant as files.
+    let may_be_created = || {
+        path.extension().is_some()
+            && (matches!(lookup(path, false), PathLookup::Open(_))
+                || unstable::opaque_step().is_some() && !path.exists()
+                || unstable::require_unaffected(path).is_err())
+    };
     let is_below_a_change = read_planned().nearest_planned_state(&absolute_path(path)).is_some();
     is_below_a_change || is_changed_below(path) || may_be_created()
 }
@@ -276,22 +305,15 @@ pub fn glob_matches(
         }
     }
     files.sort();
-    let directory = absolute_path(pattern)
-        .parent()
-        .and_then(Path::file_name)
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned();
-    match planned
-        .creators
-        .iter()
-        .find(|creator| !directory.is_empty() && creator.arguments_text.contains(&directory))
+    if let Some((_, State::Unknown(dependency))) =
+        planned.nearest_planned_state(&absolute_path(pattern))
     {
-        Some(creator) if files.is_empty() => {
-            Err(format!("{}, which {} may create", pattern.display(), creator.name))
-        }
-        _ => Ok(files),
+        return Err(format!("{}, which depends on {dependency}", pattern.display()));
     }
+    drop(planned);
+    // A build that has written one match may write more.
+    let checked: Vec<_> = files.iter().map(|file| unstable::require_unaffected(file)).collect();
+    checked.into_iter().collect::<Result<(), String>>().map(|()| files)
 }
 
 /// Returns the content that the plan writes to a file, and whether it is secret; `None` if the plan
@@ -348,43 +370,19 @@ impl PlannedChanges {
         if !confinement::may_read(path) {
             return PathLookup::Open(private_file(path));
         }
-        let exists_on_disk = || if files_only { path.is_file() } else { path.exists() };
-        if self.paths.is_empty() && self.creators.is_empty() {
-            return if exists_on_disk() {
-                PathLookup::There(path.to_path_buf())
-            } else {
-                PathLookup::Missing
-            };
-        }
-        let absolute = absolute_path(path);
-        let first_creator = match self.nearest_planned_state(&absolute) {
-            Some((true, State::File { .. })) => return PathLookup::There(path.to_path_buf()),
-            Some((true, State::Directory)) => {
-                return if files_only {
-                    PathLookup::Missing
-                } else {
-                    PathLookup::There(path.to_path_buf())
-                };
-            }
+        let state = (!self.paths.is_empty()).then(|| absolute_path(path));
+        let exists = match state.and_then(|absolute| self.nearest_planned_state(&absolute)) {
+            Some((true, State::File { .. })) => true,
+            Some((true, State::Directory)) => !files_only,
             Some((_, State::Unknown(dependency))) => {
-                return PathLookup::Open(format!(
-                    "{}, which depends on {dependency}",
-                    path.display()
-                ));
+                let reason = format!("{}, which depends on {dependency}", path.display());
+                return PathLookup::Open(reason);
             }
-            Some((_, State::Removed(creators))) => *creators,
-            _ if exists_on_disk() => return PathLookup::There(path.to_path_buf()),
-            _ => 0,
+            Some((_, State::Removed(_))) => false,
+            _ if files_only => path.is_file(),
+            _ => path.exists(),
         };
-        let name = absolute.file_name().unwrap_or_default().to_string_lossy();
-        let creator = self
-            .creators
-            .iter()
-            .skip(first_creator)
-            .find(|creator| creator.arguments_text.contains(&*name));
-        creator.map_or(PathLookup::Missing, |creator| {
-            PathLookup::Open(format!("{}, which {} may create", path.display(), creator.name))
-        })
+        if exists { PathLookup::There(path.to_path_buf()) } else { PathLookup::Missing }
     }
 }
 
@@ -408,9 +406,10 @@ mod tests {
         assert!(content(&at("old")).is_err());
         assert_eq!(super::lookup(&at("old"), true), PathLookup::Missing);
         record_possible_writer("the task `Generate`", "generate --to other");
-        assert!(
-            is_open(super::lookup(&at("other"), true), "Generate")
-                && super::lookup(&at("old"), true) == PathLookup::Missing
+        assert_eq!(
+            first_existing([at("other"), at("new")], true),
+            PathLookup::There(at("new")),
+            "a word of a command is no reason to doubt a search"
         );
         assert!(
             is_open(first_existing([at("old")], true), "Generate"),

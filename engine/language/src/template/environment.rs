@@ -290,6 +290,7 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::UNCHAIN, ChainableUndefined::end);
     environment.add_function(rewrite::BEGIN_DEFINED_TEST, rendering::begin_defined_test);
     environment.add_function(rewrite::END_DEFINED_TEST, rendering::end_defined_test);
+    environment.add_function(rewrite::END_BRANCH, rendering::end_branch);
     environment.add_function(rewrite::BEGIN_ENCRYPTED, || {
         taint::keep_encrypted(true);
         true

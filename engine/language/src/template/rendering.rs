@@ -11,4 +11,4 @@ pub(crate) mod plugins;
 pub(crate) mod printed;
 pub(crate) mod variables;
 
-pub(crate) use defined::{begin_defined_test, end_defined_test};
+pub(crate) use defined::{begin_defined_test, end_branch, end_defined_test, take_branch};

@@ -13,11 +13,10 @@ pub enum Doubt {
     Program,
 }
 
-/// The doubts about each machine's state, and about each host's variables.
+/// The doubts about each machine's state.
 #[derive(Debug, Default)]
 pub struct Doubts {
     machines: Mutex<HashMap<String, Doubt>>,
-    variables: Mutex<HashMap<String, HashMap<String, Doubt>>>,
 }
 
 impl Doubts {
@@ -33,31 +32,7 @@ impl Doubts {
         lock(&self.machines).get(machine).copied()
     }
 
-    /// Records that the value of a host's variable is only expected.
-    pub fn mark_variable(&self, host: &str, name: &str, doubt: Doubt) {
-        lock(&self.variables).entry(host.to_owned()).or_default().insert(name.to_owned(), doubt);
-    }
-
-    /// Returns the highest doubt about any of these variables of a host.
-    pub fn of_variables<'n>(
-        &self,
-        host: &str,
-        names: impl Iterator<Item = &'n str>,
-    ) -> Option<Doubt> {
-        let variables = lock(&self.variables);
-        let of_host = variables.get(host)?;
-        names.filter_map(|name| of_host.get(name).copied()).max()
-    }
-
-    /// Returns the names of a host's variables with at least this doubt.
-    pub fn variables(&self, host: &str, minimum: Doubt) -> Vec<String> {
-        let variables = lock(&self.variables);
-        let of_host = variables.get(host).into_iter().flatten();
-        of_host.filter(|(_, doubt)| **doubt >= minimum).map(|(name, _)| name.clone()).collect()
-    }
-
     pub(super) fn clear(&self) {
         lock(&self.machines).clear();
-        lock(&self.variables).clear();
     }
 }

@@ -48,6 +48,11 @@ impl CallLog {
         self.doubts.mark_machine(machine, Doubt::Step);
     }
 
+    /// Returns true if the plan grants nothing that it does not list as a change.
+    pub fn is_strict(&self) -> bool {
+        self.is_strict
+    }
+
     /// Returns true if tasks on this machine are granted their declared state from now on.
     pub fn grants_declared_state(&self, machine: &str) -> bool {
         !self.is_strict && self.doubts.of_machine(machine).is_some()

@@ -5,7 +5,10 @@ use super::overview::Overview;
 use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
 use plan::{HostResult, PlannedChange};
+use protocol::change::Action;
+use protocol::model::kind::Kind;
 use protocol::protection::{Destruction, FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
+use std::collections::HashSet;
 
 /// Entries with more resources than this are counted, and listed last so that they do not bury the
 /// others.
@@ -122,9 +125,22 @@ pub(crate) fn collect<'a>(
 ) -> Vec<DestructiveChange<'a>> {
     let mut resources: IndexMap<(DestructiveAction<'a>, String, Option<String>), Resource<'a>> =
         IndexMap::new();
+    let is_link = |change: &PlannedChange| change.resource_kind() == Kind::Link;
+    let mut new_links = HashSet::new();
+    for HostResult { host, row, .. } in overview.plan.results() {
+        let links = row.changes.iter().filter(|it| it.action == Action::Create && is_link(it));
+        new_links.extend(links.map(|link| (row.machine(host), &link.name)));
+    }
     for HostResult { play_index, task_index, task, host, row, .. } in overview.plan.results() {
         for (number, change) in row.changes.iter().enumerate().filter(|_| !row.failed) {
             let Some(destruction) = change.destruction() else { continue };
+            // Removing a link and creating it again only changes its target.
+            if is_link(change)
+                && change.action == Action::Delete
+                && new_links.contains(&(row.machine(host), &change.name))
+            {
+                continue;
+            }
             let action = DestructiveAction {
                 task: outline.task_label(task),
                 kind: &change.kind,

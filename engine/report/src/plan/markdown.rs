@@ -257,7 +257,7 @@ fn render_task(
                 let _ = writeln!(
                     out,
                     "- {}package {}{dependency_note}{suffix}",
-                    action_verb(action, row),
+                    action_verb(action, row.is_unknown()),
                     names.join(", ")
                 );
             }
@@ -273,12 +273,12 @@ fn render_task(
     pieces
 }
 
-/// Returns the bold verb for an action. If the row is known only after apply, `Run` may stand for any
+/// Returns the bold verb for an action. If it is uncertain, `Run` may stand for any
 /// action, so it has no verb.
-fn action_verb(action: Action, row: &PlannedResult) -> String {
+fn action_verb(action: Action, is_uncertain: bool) -> String {
     let verb = outline::verb(action);
     match action {
-        _ if !row.is_unknown() => format!("**{verb}** "),
+        _ if !is_uncertain => format!("**{verb}** "),
         Action::Run => String::new(),
         Action::Create | Action::Update | Action::Delete => format!("**may {verb}** "),
     }
@@ -327,11 +327,10 @@ fn write_resource(out: &mut Rendered, change: &PlannedChange, row: &PlannedResul
     } else {
         format!(": {}", short_attributes.join(", "))
     };
-    let caveat = change.uncertainty_note().map(|caveat| format!(" ({caveat})")).unwrap_or_default();
     let _ = write!(
         out,
-        "- {}{}{name}{caveat}{short}{suffix}\n{script}{diffs}{long_attributes}",
-        action_verb(change.action, row),
+        "- {}{}{name}{short}{suffix}\n{script}{diffs}{long_attributes}",
+        action_verb(change.action, outline::is_uncertain(row, change)),
         escape_inline(&change.kind)
     );
     out.push_content(new_content);

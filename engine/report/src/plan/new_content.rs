@@ -40,6 +40,17 @@ impl NewContent {
         self.lines.split_inclusive('\n').filter(|line| line.starts_with('+'))
     }
 
+    /// Returns the first `count` lines that are neither blank nor comments, if there are any.
+    pub(crate) fn excerpt(&self, count: usize) -> Vec<&str> {
+        let has_effect = |line: &&str| {
+            let text = line[1..].trim();
+            let is_comment = ["#", ";", "//"].iter().any(|mark| text.starts_with(mark));
+            !text.is_empty() && (!is_comment || text.starts_with("#!"))
+        };
+        let lines: Vec<&str> = self.added_lines().filter(has_effect).take(count).collect();
+        if lines.is_empty() { self.added_lines().take(count).collect() } else { lines }
+    }
+
     pub(crate) fn line_count(&self) -> usize {
         self.added_lines().count()
     }

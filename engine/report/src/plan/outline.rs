@@ -3,6 +3,7 @@
 //! after apply share their reason.
 
 mod sharing;
+mod trees;
 
 use super::certainty::Certainty;
 use super::order::{self, Position};
@@ -24,6 +25,7 @@ use std::collections::BTreeSet;
 use std::collections::HashMap;
 use std::hash::Hash;
 use terminal::escape::escape_single_line;
+use trees::LargeTrees;
 
 /// If a task changes more resources than this on a host, as when unpacking an archive, its list of
 /// new resources is truncated.
@@ -48,7 +50,7 @@ pub(crate) struct TaskSummary<'a> {
     pub(crate) unknown: Option<Reason<'a>>,
     /// The rendered changes.
     pub(crate) rendered: Rendered,
-    /// True if the text lists one value for each host, as `{a|b}`.
+    /// True if the text lists one value for each host, as `‹a|b›`.
     pub(crate) has_alternatives: bool,
 }
 
@@ -336,10 +338,13 @@ pub(crate) enum Entry<'a> {
 }
 
 /// Arranges a task's changes on a host for display, with packages merged into one entry per action.
-/// Unless `show_all` is set, dependencies (`needed`) and very long lists of new resources are only
-/// counted.
+/// Unless `show_all` is set, dependencies (`needed`), the contents of large trees and very long lists
+/// of new resources are only counted.
 pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
+    let trees = if show_all { LargeTrees::default() } else { LargeTrees::of(changes) };
+    let changes: Vec<&PlannedChange> = changes.iter().filter(|it| !trees.contains(it)).collect();
+    let is_long = changes.len() > TRUNCATE_ABOVE;
     // Always show removals, updates and text content. A digest does not count as text.
     let is_digest = |field: &PlannedField| {
         matches!(field.before, Value::Null) && field.after.as_str().is_some_and(is_displayed_digest)
@@ -367,7 +372,7 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
                 Entry::Change(_) | Entry::More(_) => {}
             }
         } else if !show_all
-            && changes.len() > TRUNCATE_ABOVE
+            && is_long
             && is_truncatable(change)
             && shown_creations >= SHOWN_WHEN_TRUNCATED
         {
@@ -375,6 +380,7 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
         } else {
             shown_creations += usize::from(is_truncatable(change));
             entries.push(Entry::Change(change));
+            entries.extend(trees.describe_contents(change).map(Entry::More));
         }
     }
     if !omitted_by_kind.is_empty() {
@@ -387,6 +393,23 @@ pub(crate) fn display_entries(changes: &[PlannedChange], show_all: bool) -> Vec<
         )));
     }
     entries
+}
+
+/// Returns true if a change may not happen. Every report gives such a change the same mark.
+pub(crate) fn is_uncertain(row: &PlannedResult, change: &PlannedChange) -> bool {
+    row.is_unknown() || change.uncertainty_note().is_some()
+}
+
+/// Replaces each run of removed lines that are all hidden with one line that counts them.
+fn fold_hidden_lines(diff: &str) -> String {
+    let lines: Vec<&str> = diff.split_inclusive('\n').collect();
+    let is_hidden =
+        |line: &str| line.strip_prefix('-').and_then(|it| read_gap(it.trim_end())).is_some();
+    let fold = |run: &[&str]| match run {
+        [line, _, _, ..] => format!("{} × {} lines\n", line.trim_end(), run.len()),
+        _ => run.concat(),
+    };
+    lines.chunk_by(|a, b| a == b && is_hidden(a)).map(fold).collect()
 }
 
 /// Returns true if the change only installs a package or changes its version. Removals get their
@@ -535,7 +558,7 @@ pub(crate) fn changed_lines(action: Action, field: &PlannedField) -> Option<Stri
         let (header, lines) = diff.split_once('\n').unwrap_or(("", &diff));
         let is_whole =
             header.starts_with("@@ -0,0 ") || field.diff.is_none() && header.ends_with(" +0,0 @@");
-        return Some(if is_whole { lines } else { &*diff }.to_owned());
+        return Some(fold_hidden_lines(if is_whole { lines } else { &diff }));
     }
     let line = |sign: char, value: &Value| match value {
         Value::Str(text) if !text.is_empty() => Some(format!("{sign}{text}\n")),

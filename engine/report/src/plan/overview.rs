@@ -154,6 +154,26 @@ impl<'a> Overview<'a> {
         }
     }
 
+    /// Returns a phrase such as `reboots web-1`, if any host may be rebooted. It is not escaped.
+    pub(crate) fn describe_reboots(&self) -> Option<String> {
+        let (mut certain, mut possible) = (IndexSet::new(), IndexSet::new());
+        for HostResult { task, host, row, .. } in self.plan.results() {
+            if task.module.rsplit('.').next() == Some("reboot")
+                && row.is_reportable()
+                && !row.failed
+            {
+                if row.is_unknown() { &mut possible } else { &mut certain }
+                    .insert(row.machine(host));
+            }
+        }
+        let groups = [("reboots", certain.clone()), ("may reboot", &possible - &certain)];
+        let groups = groups.into_iter().filter(|(_, hosts)| !hosts.is_empty());
+        let phrases = groups.map(|(verb, hosts)| {
+            format!("{verb} {}", self.describe_hosts(Vec::from_iter(hosts), true))
+        });
+        phrases.reduce(|first, second| format!("{first} and {second}"))
+    }
+
     /// Returns the lists of a diff that belong in one part of the report.
     pub(super) fn review_lists(&self, prominence: Prominence) -> Vec<List> {
         let lists = self.annotations.review.iter().flat_map(review::lists);

@@ -27,6 +27,8 @@ pub(crate) enum Block {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Line {
     pub(crate) sign: Sign,
+    /// True if the change may not happen, although its task runs.
+    pub(crate) is_tentative: bool,
     pub(crate) items: Vec<(&'static str, String)>,
 }
 
@@ -43,7 +45,7 @@ pub(crate) enum Sign {
 
 impl Line {
     pub(crate) fn new(sign: Sign, subject: String) -> Line {
-        Line { sign, items: vec![(" ", subject)] }
+        Line { sign, is_tentative: false, items: vec![(" ", subject)] }
     }
 
     pub(crate) fn add(&mut self, separator: &'static str, item: impl Into<String>) {
@@ -69,9 +71,9 @@ impl Rendered {
         let convert_block = |block: &Block| match block {
             Block::Text(text) => Block::Text(convert(text)),
             Block::Diff(text) => Block::Diff(convert(text)),
-            Block::Line(Line { sign, items }) => {
-                let items = items.iter().map(|(separator, item)| (*separator, convert(item)));
-                Block::Line(Line { sign: *sign, items: items.collect() })
+            Block::Line(line) => {
+                let items = line.items.iter().map(|(separator, item)| (*separator, convert(item)));
+                Block::Line(Line { items: items.collect(), ..*line })
             }
             Block::Content(NewContent { path, lines }) => {
                 Block::Content(NewContent { path: convert(path), lines: convert(lines) })

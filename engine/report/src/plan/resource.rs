@@ -18,8 +18,8 @@ pub(super) struct ResourceLine<'a> {
     pub(super) names: Vec<&'a str>,
     /// A multi-line command, printed below the line.
     pub(super) script: Option<&'a str>,
-    /// Remarks about the change, such as that it may not be needed.
-    pub(super) notes: Vec<String>,
+    /// True if the change may not be needed.
+    pub(super) is_tentative: bool,
     pub(super) attributes: Attributes,
 }
 
@@ -131,13 +131,14 @@ fn binary_content_size(field: &PlannedField) -> Option<u64> {
 pub(super) fn add_change<'a>(
     lines: &mut Vec<ResourceLine<'a>>,
     change: &'a PlannedChange,
-    notes: Vec<String>,
     shows_context: bool,
 ) {
+    let is_tentative = change.uncertainty_note().is_some();
     let attributes = Attributes::of(change, shows_context);
     let script = outline::multiline_script(change);
     if let Some(last) = lines.last_mut()
-        && (last.action, last.kind, &last.notes) == (change.action, change.kind.as_str(), &notes)
+        && (last.action, last.kind, last.is_tentative)
+            == (change.action, change.kind.as_str(), is_tentative)
         && script.is_none()
         && last.script.is_none()
         && last.attributes.new_content.is_none()
@@ -162,7 +163,7 @@ pub(super) fn add_change<'a>(
         kind: &change.kind,
         names,
         script,
-        notes,
+        is_tentative,
         attributes,
     });
 }

@@ -92,8 +92,10 @@ fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -
         + &render_changes(overview, &outline, style, long_files)
         + &render_review(overview, Prominence::Normal, paint)
         + &render_review(overview, Prominence::Footnote, paint);
-    out += &unreported::render_sections(overview.unreported(), plan.hosts().len(), style);
-    summary::write(&mut out, overview, &outline, style);
+    let is_folded = long_files == LongFiles::Folded;
+    let (listed, folded) = unreported::split(overview.unreported(), plan, is_folded);
+    out += &unreported::render_sections(&listed, plan.hosts().len(), style);
+    summary::write(&mut out, overview, &outline, style, unreported::count(&folded));
     for (label, value) in overview.comparison_sources() {
         let _ = writeln!(out, "{label}: {}.", escape::escape_single_line(&value));
     }
@@ -229,7 +231,19 @@ pub fn summary(plan: &Plan) -> String {
 
 /// Returns the counts that are not zero, such as `2 to create`.
 pub(super) fn summary_counts(plan: &Plan) -> Vec<String> {
-    let totals = plan.totals();
+    let mut totals = plan.totals();
+    let rows = plan.results().into_iter().map(|result| result.row).filter(|row| !row.is_unknown());
+    for entry in rows.flat_map(plan::PlannedResult::requested_entries) {
+        let count = match entry[0].action {
+            Action::Update => &mut totals.update,
+            Action::Delete => &mut totals.delete,
+            Action::Create | Action::Run => continue,
+        };
+        if entry.iter().all(|change| change.uncertainty_note().is_some()) {
+            *count -= 1;
+            totals.unknown += 1;
+        }
+    }
     // Package dependencies are counted separately, since they are not listed.
     let changes = plan
         .plays

@@ -4,10 +4,12 @@
 use super::outline::format_machines;
 use super::text::{Style, format_hosts};
 use indexmap::IndexSet;
+use plan::Plan;
 use plan::unreported::Unreported;
 use std::fmt::Write;
 use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;
+use terminal::plural::pluralize;
 use terminal::{escape, wrap};
 
 const HEADING: &str = "Also runs, without reporting a change";
@@ -52,6 +54,37 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
         format!("{} {}", action.kind, action.name.trim()),
         format!("{} ({}){hosts}", action.task, action.place),
     )
+}
+
+/// Returns the entries that a text plan lists, and those that it only counts. If it `is_folded`, it
+/// lists only what is certain to run beside its changes.
+pub(super) fn split(
+    entries: &[Unreported],
+    plan: &Plan,
+    is_folded: bool,
+) -> (Vec<Unreported>, Vec<Unreported>) {
+    let has_work = plan.totals().has_work();
+    entries.iter().cloned().partition(|Unreported { action, .. }| {
+        !is_folded || has_work && !action.is_skipped && !action.is_possible_removal
+    })
+}
+
+/// Returns a sentence that counts the entries, if there are any.
+pub(super) fn count(entries: &[Unreported]) -> Option<String> {
+    let skipped = entries.iter().filter(|entry| entry.action.is_skipped).count();
+    let quiet = entries.iter().map(|entry| &entry.action);
+    let quiet = quiet.filter(|action| !action.is_skipped && !action.is_possible_removal).count();
+    let counts = [
+        (quiet, "step", " that report no change"),
+        (skipped, "skipped step", " that may still run"),
+        (possible_removals(entries).len(), "possible removal", ""),
+    ];
+    let describe = |(count, noun, clause): (usize, &str, &str)| {
+        let clause = if count == 1 { clause.replace("report", "reports") } else { clause.into() };
+        (count > 0).then(|| pluralize(count, noun) + &clause)
+    };
+    let parts: Vec<String> = counts.into_iter().filter_map(describe).collect();
+    (!parts.is_empty()).then(|| format!("-v lists {}.", parts.join(", ")))
 }
 
 /// Renders the list as text. It is empty if there is nothing to list.

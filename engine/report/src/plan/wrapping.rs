@@ -1,6 +1,5 @@
 //! Wraps a line of several items with a hanging indent.
 
-use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use std::io::IsTerminal;
 
 /// A line that wraps as items are appended.
@@ -136,14 +135,9 @@ impl WrappedLine {
     }
 }
 
-/// Returns the length in bytes of the first word. The placeholder for a host's name is not split.
+/// Returns the length in bytes of the first word.
 fn word_len(text: &str) -> usize {
-    let mut at = 0;
-    while let Some(character) = text[at..].chars().next().filter(|character| *character != ' ') {
-        let is_placeholder = text[at..].starts_with(HOSTNAME_PLACEHOLDER);
-        at += if is_placeholder { HOSTNAME_PLACEHOLDER.len() } else { character.len_utf8() };
-    }
-    at
+    text.find(' ').unwrap_or(text.len())
 }
 
 #[cfg(test)]

@@ -163,6 +163,9 @@ pub(crate) async fn run_with_content(
             &ctx.task.action.place,
         )));
     };
+    if let Some(cause) = environment::unknown_cause(ctx, scope) {
+        return Ok(unknown_arguments_result(ctx, scope, module, &args, &cause).await);
+    }
     let original_args = ACCOUNT_ARGUMENTS
         .iter()
         .any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some()))
@@ -289,8 +292,9 @@ pub(crate) async fn run_module_on(
     module: &str,
     args: Map,
 ) -> Result<ActionResult> {
-    if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        return Ok(unknown_arguments_result(ctx, scope, module, &args, cause).await);
+    let cause = args.values().find_map(Value::first_unknown).map(str::to_owned);
+    if let Some(cause) = cause.or_else(|| environment::unknown_cause(ctx, scope)) {
+        return Ok(unknown_arguments_result(ctx, scope, module, &args, &cause).await);
     }
     let definition = modules::registry::find(module)
         .ok_or_else(|| Diagnostic::input(format!("this build has no module `{module}`")))?;

@@ -308,7 +308,7 @@ fn apply_outcome(
         };
         // The change may already have happened by apply time, but it is planned like any other.
         let is_planned = outcome.is_certain_to_run
-            && outcome.changes.iter().any(|c| !c.is_certain() && !c.edit_may_match_nothing());
+            && outcome.changes.iter().any(|c| !c.is_certain() && !c.may_change_nothing());
         let is_certain = outcome.changed == Changed::Yes
             || is_planned
             || unknown::definitely_runs_command(ctx, &outcome);

@@ -5,11 +5,14 @@
 //! task or a lookup with real effects, and a plan must not execute more than check mode would. The
 //! plan therefore tracks what depends on them and only simulates those tasks, even if they have
 //! `check_mode: false`.
+//!
+//! The same record of reads tells which expressions depend on a result that the plan only expects.
 
 use super::context::{Section, SectionKind};
 use super::{read, write};
+use plan::calls::Doubt;
 use protocol::hash_map::HashMap;
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::sync::RwLock;
 
@@ -17,6 +20,15 @@ tokio::task_local! {
     /// It is task-local because templates also read variables through scopes that belong to no task,
     /// such as `hostvars`.
     static CURRENT_TASK: Cell<TaskRestrictions>;
+    /// Set while `doubtful_reads` evaluates an expression.
+    static DOUBTFUL_READS: RefCell<Vec<DoubtfulRead>>;
+}
+
+/// A read of a variable whose value the plan only expects.
+pub(crate) struct DoubtfulRead {
+    pub(crate) host: String,
+    pub(crate) name: String,
+    pub(crate) doubt: Doubt,
 }
 
 /// What a plan may not execute for a task, because check mode might not run it in the same way.
@@ -97,8 +109,10 @@ pub struct Prediction {
     /// Hosts are planned concurrently, so one host's results must not restrict another's tasks: the
     /// plan would depend on their timing.
     by_host: RwLock<HashMap<String, Restrictions>>,
-    /// The variables that restrict their readers on any host.
+    /// The variables that restrict their readers, or are in doubt, on any host.
     tracked_variables: RwLock<BTreeSet<String>>,
+    /// The variables whose values are only expected, by host.
+    doubts: RwLock<HashMap<String, HashMap<String, Doubt>>>,
     forbids_execution: bool,
 }
 
@@ -125,7 +139,41 @@ impl Prediction {
             let of_variable =
                 |all: &Restrictions| all.variables.get(name).copied().unwrap_or_default();
             restrict_current_task(self.strictest(host, of_variable));
+            let _ = DOUBTFUL_READS.try_with(|reads| {
+                let host = host?;
+                let doubt = *read(&self.doubts).get(host)?.get(name)?;
+                reads.borrow_mut().push(DoubtfulRead {
+                    host: host.into(),
+                    name: name.into(),
+                    doubt,
+                });
+                Some(())
+            });
         }
+    }
+
+    /// Records that the value of a host's variable is only expected.
+    pub(crate) fn mark_doubtful(&self, host: &str, name: &str, doubt: Doubt) {
+        write(&self.tracked_variables).insert(name.to_owned());
+        write(&self.doubts).entry(host.to_owned()).or_default().insert(name.to_owned(), doubt);
+    }
+
+    /// Returns the names of a host's variables with at least this doubt.
+    pub(crate) fn doubtful_variables(&self, host: &str, minimum: Doubt) -> Vec<String> {
+        let doubts = read(&self.doubts);
+        let of_host = doubts.get(host).into_iter().flatten();
+        of_host.filter(|(_, doubt)| **doubt >= minimum).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the doubtful variables that `evaluate` reads, directly or not. It executes no lookup.
+    pub(crate) fn doubtful_reads(&self, evaluate: impl FnOnce()) -> Vec<DoubtfulRead> {
+        if read(&self.doubts).is_empty() {
+            return Vec::new();
+        }
+        DOUBTFUL_READS.sync_scope(RefCell::default(), || {
+            without_executing(evaluate);
+            DOUBTFUL_READS.with(RefCell::take)
+        })
     }
 
     /// Returns the restriction that results from how a host has reached a task.

@@ -206,6 +206,19 @@ impl Overlay {
         self.steps.packages().next().is_some()
     }
 
+    /// Returns true if an earlier step may change where apt finds packages.
+    pub(crate) fn may_add_package_source(&self) -> bool {
+        let is_setting =
+            |path: &PathBuf| path.starts_with("/etc/apt") || path.starts_with("/var/lib/dpkg");
+        let may_write_setting = |(_, step): (usize, &Step)| match &step.footprint {
+            Footprint::Anything => true,
+            Footprint::Package(package) => package.is_third_party,
+            Footprint::Only { paths, .. } => paths.iter().any(is_setting),
+        };
+        self.steps.since(0).any(may_write_setting)
+            || self.nodes.keys().chain(self.unknown_content.keys()).any(is_setting)
+    }
+
     pub(crate) fn last_opaque_step(&self) -> Option<Cause<'_>> {
         self.steps.last_opaque().map(|step| Cause::of(step, false))
     }

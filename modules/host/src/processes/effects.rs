@@ -373,6 +373,12 @@ pub(crate) fn modified_paths(argv: &[String], working_dir: &Path) -> Option<BTre
     (!effects.anything && !effects.paths.iter().any(is_special)).then_some(effects.paths)
 }
 
+/// Returns true if a command line has literal arguments, and runs only programs that change nothing.
+#[doc(hidden)]
+pub fn is_read_only_line(line: &str) -> bool {
+    !has_unknown_part(line) && read_only_commands(&["sh", "-c", line].map(String::from)).is_some()
+}
+
 /// Returns the simple commands that `argv` runs, if all are read-only and have literal arguments.
 pub(crate) fn read_only_commands(argv: &[String]) -> Option<Vec<Vec<String>>> {
     let commands = match shell_script_of(argv) {

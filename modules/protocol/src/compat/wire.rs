@@ -168,6 +168,7 @@ impl From<messages::Request> for Request {
         let undo_recording = request.args.shift_remove(UNDO_ARGUMENT);
         Request {
             id: request.id,
+            needs_no_lock: false,
             operation: take_operation(&mut request),
             mode: mode_of(&request),
             permission: permission(&review),

@@ -1,6 +1,6 @@
 //! What a [`Change`] that a module reports means for a run.
 
-use super::format1::is_described_edit;
+use super::format1::{is_described_edit, may_be_same_text};
 use super::kind::Kind;
 use crate::change::{Action, Change, Field, ResourcePattern};
 use crate::value::Value;
@@ -35,6 +35,21 @@ impl Change {
         self.brought_by.is_none()
             && !self.fields.is_empty()
             && self.fields.iter().all(is_described_edit)
+    }
+
+    /// Returns true if the host may be in the planned state already, so that no handler may run.
+    #[doc(hidden)]
+    pub fn may_change_nothing(&self) -> bool {
+        let may_be_same = |field: &Field| {
+            let texts = field.before.reveal().as_str().zip(field.after.reveal().as_str());
+            field.partial == Some(crate::change::PartialContent::Gaps)
+                && texts.is_some_and(|(before, after)| may_be_same_text(before, after))
+        };
+        self.edit_may_match_nothing()
+            || self.action == Action::Delete && self.brought_by.is_some()
+            || self.action == Action::Update
+                && !self.fields.is_empty()
+                && self.fields.iter().all(may_be_same)
     }
 
     /// Returns true if the change alters lasting state; false for mere events: a restart, reload,

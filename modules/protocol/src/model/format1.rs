@@ -13,6 +13,12 @@ use crate::value::{UNKNOWN_PLACEHOLDER, Value};
 
 const GAPS: [Gap; 3] = [Gap::Unknown, Gap::Secret, Gap::Withheld];
 
+/// Returns true if the text `after`, with its placeholders filled, may equal `before`.
+pub fn may_be_same_text(before: &str, after: &str) -> bool {
+    let pattern = read_text(after);
+    pattern.has(Gap::Unknown) && (read_text(before).has_gaps() || pattern.matches(before))
+}
+
 /// Reads a text in which placeholders mark the gaps.
 pub fn read_text(written: &str) -> Text {
     let (mut text, mut start) = (Text::default(), 0);

@@ -42,6 +42,10 @@ pub struct Request {
     pub mode: Mode,
     /// The changes that the request may make to the host.
     pub permission: Permission,
+    /// True for a query that another host delegates to the controller, where other projects may be at
+    /// work. Only the controller reads this.
+    #[serde(skip)]
+    pub needs_no_lock: bool,
     /// What the request must not destroy, whatever its permission.
     #[serde(default, skip_serializing_if = "Protection::is_empty")]
     pub protection: Protection,
@@ -348,6 +352,7 @@ impl Request {
     pub fn new(id: u64, operation: Operation, mode: Mode, permission: Permission) -> Request {
         Request {
             id,
+            needs_no_lock: false,
             operation,
             mode,
             permission,

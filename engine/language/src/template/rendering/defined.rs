@@ -31,6 +31,27 @@ pub(crate) fn end_defined_test(_: bool, value: JinjaValue) -> JinjaValue {
     if is_undefined(&value) { JinjaValue::UNDEFINED } else { value }
 }
 
+/// Ends the evaluation of an argument that a filter may ignore. If it is unknown, returns a stand-in
+/// that taints nothing until [`take_branch`] gets it.
+pub(crate) fn end_branch(_: bool, value: JinjaValue) -> JinjaValue {
+    taint::leave_defined_test();
+    let before = SAVED_TAINTS.with_borrow_mut(Vec::pop).unwrap_or_default();
+    let stand_in = value.downcast_object_ref::<UnknownValue>().map(|unknown| unknown.0.clone());
+    let Some(cause) = stand_in.or_else(|| taint::first_unknown_besides(&before)) else {
+        return value;
+    };
+    taint::forget_new_unknowns(before);
+    JinjaValue::from_object(UnknownValue(cause))
+}
+
+/// Returns the value of an argument that a filter has chosen.
+pub(crate) fn take_branch(value: &JinjaValue) -> JinjaValue {
+    match value.downcast_object_ref::<UnknownValue>() {
+        Some(unknown) => taint::unknown_value(&unknown.0),
+        None => value.clone(),
+    }
+}
+
 /// Runs `render`, then discards any tests that an error left unfinished.
 pub(super) fn without_unfinished_tests<T>(render: impl FnOnce() -> T) -> T {
     let depth = SAVED_TAINTS.with_borrow(Vec::len);

@@ -380,10 +380,27 @@ impl Rewriter<'_> {
         let Some(x) = &f.expr else { return };
         if matches!(f.name, "default" | "d" | "ansible.builtin.default") {
             self.wrap_chain(x);
+            f.args.iter().take(1).for_each(|arg| self.mark_branch(arg));
+        }
+        if matches!(f.name, "ternary" | "ansible.builtin.ternary") {
+            f.args.iter().for_each(|arg| self.mark_branch(arg));
         }
         if unqualified_name(f.name) == "unvault" {
             self.keep_encrypted(x);
         }
+    }
+
+    /// Wraps an argument that its filter may ignore, so that it is unknown only if it is chosen.
+    fn mark_branch(&mut self, arg: &CallArg<'_>) {
+        let CallArg::Pos(value) = arg else { return };
+        if matches!(value, Expr::Const(_)) || matches!(value, Expr::Var(name) if name.id == "omit")
+        {
+            return;
+        }
+        let to = end(value);
+        let from = self.balanced_start(start(value), to);
+        self.insert(from, 1, -(to as i64) - 1, format!("{END_BRANCH}({BEGIN_DEFINED_TEST}(), "));
+        self.insert(to, 0, -(from as i64) + 1, ")");
     }
 
     /// Rewrites a test call: dispatches a user's plugin, shortens a qualified name, and prepares

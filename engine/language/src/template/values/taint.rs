@@ -116,6 +116,16 @@ pub(crate) fn first_unknown() -> Option<String> {
     TAINT.with_borrow(|t| t.unknown.first().cloned())
 }
 
+/// Like `first_unknown`, for the values that were used since `before` was saved by `current`.
+pub(crate) fn first_unknown_besides(before: &Taint) -> Option<String> {
+    TAINT.with_borrow(|t| t.unknown.difference(&before.unknown).next().cloned())
+}
+
+/// Drops the unknown values that were used since `before` was saved by `current`.
+pub(crate) fn forget_new_unknowns(before: Taint) {
+    TAINT.with_borrow_mut(|t| t.unknown = before.unknown);
+}
+
 /// Returns true if the current computation depends on an unknown value.
 pub(crate) fn is_unknown() -> bool {
     TAINT.with_borrow(|t| !t.unknown.is_empty())

@@ -314,8 +314,12 @@ fn build_rows<'a>(
     }
     let mut change_line = |change: &'a PlannedChange| Line {
         task_index: task_number,
-        action: if row.is_unknown() { "unknown" } else { action_name(change.action) },
-        possible_action: (row.is_unknown() && change.action != Action::Run)
+        action: if outline::is_uncertain(row, change) {
+            "unknown"
+        } else {
+            action_name(change.action)
+        },
+        possible_action: (outline::is_uncertain(row, change) && change.action != Action::Run)
             .then(|| action_name(change.action)),
         kind: &change.kind,
         name: Some(escape::escape_single_line(

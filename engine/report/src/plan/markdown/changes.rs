@@ -85,7 +85,8 @@ pub(super) fn render<'a>(
 }
 
 fn describe(change: &PlannedChange, name: &str, row: &PlannedResult) -> String {
-    let may = if row.is_unknown() { "may " } else { "" };
+    let is_uncertain = outline::is_uncertain(row, change);
+    let may = if is_uncertain { "may " } else { "" };
     let field = |name: &str| change.fields.iter().find(|field| field.name == name);
     let state = field("state").filter(|_| change.action != Action::Create);
     let verb = match state.and_then(|state| state.after.as_str()) {
@@ -94,7 +95,7 @@ fn describe(change: &PlannedChange, name: &str, row: &PlannedResult) -> String {
         Some("started") => format!("**{may}start** "),
         Some("stopped") => format!("**{may}stop** "),
         _ if change.action == Action::Run => format!("**{may}run** "),
-        _ => action_verb(change.action, row),
+        _ => action_verb(change.action, is_uncertain),
     };
     let mut shown: String =
         name.trim().lines().next().unwrap_or_default().chars().take(MAX_NAME_CHARS).collect();

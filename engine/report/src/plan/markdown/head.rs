@@ -237,6 +237,9 @@ fn render_notes(overview: &Overview<'_>) -> Vec<String> {
     {
         notes.push(format!("\n{}\n", escape_inline(&message)));
     }
+    if let Some(reboots) = overview.describe_reboots() {
+        notes.push(format!("\n> This plan {}\n", escape_inline(&reboots)));
+    }
     for restart in &overview.annotations.simultaneous_restarts {
         notes.push(format!("\n> This plan {}\n", super::format_message(&restart.to_string())));
     }

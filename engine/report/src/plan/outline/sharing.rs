@@ -70,7 +70,7 @@ fn map_numbers(text: &str, mut convert: impl FnMut(&str) -> String) -> String {
     out + rest
 }
 
-/// Joins summaries that differ only in numbers, each of which becomes `{a|b|c}`.
+/// Joins summaries that differ only in numbers, each of which becomes `‹a|b|c›`.
 fn join_variants<'a>(variants: &[&TaskSummary<'a>]) -> Option<TaskSummary<'a>> {
     let numbers_of = |summary: &&TaskSummary<'a>| {
         let mut numbers = Vec::new();
@@ -89,7 +89,7 @@ fn join_variants<'a>(variants: &[&TaskSummary<'a>]) -> Option<TaskSummary<'a>> {
             return word.to_owned();
         }
         differing_count += 1;
-        format!("{{{}}}", values.join("|"))
+        format!("‹{}›", values.join("|"))
     });
     let is_readable = (1..=MAX_DIFFERING_WORDS).contains(&differing_count);
     is_readable.then_some(TaskSummary { has_alternatives: true, ..joined })

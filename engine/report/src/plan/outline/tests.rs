@@ -169,7 +169,7 @@ fn host_name_does_not_prevent_grouping() {
     let described: Vec<Vec<TaskSummary<'_>>> = sharing::generalize(all)
         .map(|(_, tasks)| tasks.into_iter().map(|(summary, _)| summary).collect())
         .collect();
-    let (shared, failed) = ("+ /srv/{{ inventory_hostname }}/x", "x the host at (address)");
+    let (shared, failed) = ("+ /srv/‹host›/x", "x the host at (address)");
     assert_eq!(
         described,
         [

@@ -34,10 +34,7 @@ pub(super) fn render_task(task: &PlannedTask, row: &PlannedResult, shows_all: bo
             lines.drain(..).for_each(|line| push_resource(&mut out, line));
         }
         match entry {
-            Entry::Change(change) => {
-                let notes = change.uncertainty_note().map(|note| format!("({note})"));
-                resource::add_change(&mut lines, change, Vec::from_iter(notes), shows_all);
-            }
+            Entry::Change(change) => resource::add_change(&mut lines, change, shows_all),
             Entry::Packages(action, packages, dependency_count) => {
                 out.blocks.push(Block::Line(package_line(action, &packages, dependency_count)));
             }
@@ -69,19 +66,18 @@ fn package_line(action: Action, packages: &[&PlannedChange], dependency_count: u
     line
 }
 
-/// Appends a resource's line with names, notes and short attributes, and below it its script, long
+/// Appends a resource's line with names and short attributes, and below it its script, long
 /// attributes and diff.
 fn push_resource(out: &mut Rendered, resource: ResourceLine<'_>) {
-    let ResourceLine { action, is_destructive, kind, names, script, notes, attributes } = resource;
+    let ResourceLine { action, is_destructive, kind, names, script, is_tentative, attributes } =
+        resource;
     let (first, other_names) = names.split_first().unwrap_or((&"", &[]));
     let sign = if is_destructive { Sign::Destruction(action) } else { Sign::Change(action) };
     let mut line = Line::new(sign, escape_single_line(format!("{kind} {first}").trim_end()).into());
     for name in other_names {
         line.add(", ", escape_single_line(name.trim_end()));
     }
-    for note in notes {
-        line.add("  ", note);
-    }
+    line.is_tentative = is_tentative;
     for (at, attribute) in attributes.short.into_iter().enumerate() {
         line.add(if at == 0 { "  " } else { ", " }, attribute);
     }

@@ -54,7 +54,7 @@ impl<'c> SectionWriter<'c> {
             paint.bold(&format_machines(format_hosts(&section.hosts), section.delegate));
         if !self.has_explained_alternatives && summaries.iter().any(|it| it.has_alternatives) {
             self.has_explained_alternatives = true;
-            title += &paint.dim("  ({a|b} lists each host's value)");
+            title += &paint.dim("  (‹a|b› lists each host's value)");
         }
         write_prose(out, &title);
         let machines = format_machines(format_hosts_abbreviated(&section.hosts), section.delegate);
@@ -109,7 +109,8 @@ impl<'c> SectionWriter<'c> {
             match block {
                 Block::Line(line) => {
                     last_sign = Some(line.sign);
-                    let mut wrapped = self.lay_out(line, summary.unknown.is_some(), margin);
+                    let is_unknown = summary.unknown.is_some() || line.is_tentative;
+                    let mut wrapped = self.lay_out(line, is_unknown, margin);
                     if let Some(task) = task.take() {
                         // Without an option that shows more, the location is never left out.
                         let needs_location = self.long_files == LongFiles::Complete
@@ -184,11 +185,15 @@ impl<'c> SectionWriter<'c> {
             return out.push_str(&paint_diff(&content.lines, paint, margin));
         }
         let is_folded = self.long_files == LongFiles::Folded && content.is_long();
-        let shown_count = if is_folded { FOLDED_LINES } else { usize::MAX };
-        let lines: String = content.added_lines().take(shown_count).collect();
+        let lines: String = if is_folded {
+            content.excerpt(FOLDED_LINES).concat()
+        } else {
+            content.added_lines().collect()
+        };
         out.push_str(&paint_diff(&lines, paint, margin));
         if is_folded {
-            let (count, option) = (content.line_count() - FOLDED_LINES, self.unfold_option);
+            let (count, option) =
+                (content.line_count() - lines.lines().count(), self.unfold_option);
             let note = format!("… {count} more lines, which {option} shows");
             let _ = writeln!(out, "{:margin$}{}", "", paint.dim(&note));
         }

@@ -17,6 +17,7 @@ pub(super) fn write<'a>(
     overview: &Overview<'a>,
     outline: &Outline<'a>,
     style: Style,
+    unlisted: Option<String>,
 ) {
     let (plan, paint, is_diff) = (overview.plan, style.paint, overview.annotations.is_diff);
     for rollout in rolling_update::find_rollouts(plan) {
@@ -27,13 +28,24 @@ pub(super) fn write<'a>(
     }
     let mut title = WrappedLine::new(0, "", str::to_owned, "Plan: ".len(), style.width);
     title.add_list(&escape_single_line(&overview.title()));
+    let (beside_title, below_title) =
+        if plan.totals().has_work() { (None, unlisted) } else { (unlisted, None) };
+    if let Some(sentence) = beside_title {
+        title.add_sentence(" ", &sentence, |text| paint.dim(text));
+    }
     out.push_str(&title.finish());
+    if let Some(reboots) = overview.describe_reboots() {
+        write_indented(out, &reboots, |text| paint.yellow(text), style);
+    }
     for change in destructive::collect(overview, outline) {
         let text = describe_destruction(&change, if style.all { usize::MAX } else { MAX_NAMED });
         write_indented(out, &text, |text| paint.red(text), style);
     }
     for restart in &overview.annotations.simultaneous_restarts {
         write_indented(out, &restart.to_string(), |text| paint.yellow(text), style);
+    }
+    if let Some(sentence) = below_title {
+        write_indented(out, &sentence, |text| paint.dim(text), style);
     }
     if style.all && !is_diff {
         write_explanations(out, overview, outline, style);

@@ -7,6 +7,7 @@ use crate::apply::outcome::{PlannedCall, TaskOutcome, UnreportedChange};
 use crate::apply::run::connection_options::ConnectionOptions;
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
+use host::processes::effects::is_read_only_line;
 use language::diagnostic::Kind as ErrorKind;
 use language::unstable::url_passwords;
 use plan::calls::{Call, CallLog, Caller, Doubt, Grant};
@@ -218,6 +219,20 @@ impl TaskContext<'_> {
         }
     }
 
+    /// Returns true if a command that reports no change has none to hide: the plan has run it
+    /// already, or it uses only programs that read.
+    fn is_query(&self, outcome: &TaskOutcome) -> bool {
+        let has_run = |result: &Value| match result.get("rc") {
+            Some(code) => code.first_unknown().is_none(),
+            None => result.get("skipped").is_some(),
+        };
+        let items = outcome.value.get("results").and_then(Value::as_list);
+        let only_reads = |action: &UnreportedChange| is_read_only_line(&action.change.name);
+        self.runs_command()
+            && (items.map_or_else(|| has_run(&outcome.value), |items| items.iter().all(has_run))
+                || outcome.unreported.iter().all(only_reads))
+    }
+
     /// Records the calls of a finished task in the plan.
     pub(crate) fn record_calls(&self, outcome: &TaskOutcome) {
         let Some(log) = self.call_log() else { return };
@@ -238,9 +253,9 @@ impl TaskContext<'_> {
                 .for_each(|machine| log.doubts.mark_machine(machine, doubt));
         };
         let has_run_program = !outcome.changes.is_empty() && (self.runs_program() || has_original);
-        let disturbs =
-            (has_run_program || has_unlisted_effects(outcome) || !outcome.unreported.is_empty())
-                && !self.is_observed(outcome);
+        let may_hide_effects = !outcome.unreported.is_empty() && !self.is_query(outcome);
+        let disturbs = (has_run_program || has_unlisted_effects(outcome) || may_hide_effects)
+            && !self.is_observed(outcome);
         // One item may affect the next, and a newer version may need other upgrades.
         if disturbs && (outcome.is_loop_result || outcome.changes.iter().any(has_open_version)) {
             mark_disturbed();

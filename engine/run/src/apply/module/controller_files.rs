@@ -6,6 +6,7 @@ use crate::apply::run::connection_options::Target;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::files::content::desired::parse_displayed_digest;
+use host::processes::effects::{CommandEffects, predict_for_task};
 use language::files::planned;
 use protocol::change::{Action, Change};
 use protocol::messages::{Response, Status};
@@ -14,7 +15,7 @@ use protocol::value::{Map, Value};
 use protocol::wire::{Mode, Permission, Request};
 use remote::unstable::run_request;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use transport::ConnectionKind;
 
 /// The maximum number of files per task whose content is tracked. The content of any further files
@@ -24,7 +25,7 @@ const MAX_TRACKED_FILES: usize = 1000;
 /// The maximum size of a planned file whose content is tracked. Larger content is unknown.
 const MAX_CONTENT_BYTES: i64 = 8 << 20;
 
-fn is_controller(target: &Target) -> bool {
+pub(crate) fn is_controller(target: &Target) -> bool {
     matches!(target.connection.kind, ConnectionKind::Local)
 }
 
@@ -57,27 +58,56 @@ pub(crate) fn record_secret_destination(
 pub(crate) fn record_possible_changes(target: &Target, origin: &str, response: &Response) {
     for change in &response.changes {
         let path = Kind::of(&change.kind).is_path().then_some(change.name.as_str());
-        mark_path_unknown(target, path, origin);
+        if path.is_some() || change.action == Action::Run {
+            mark_path_unknown(target, path, origin);
+        } else if is_controller(target) {
+            planned::unstable::record_possible_creator(origin);
+        }
     }
     if matches!(response.status, Status::Unknown(_)) {
         mark_path_unknown(target, None, origin);
     }
 }
 
-/// The arguments of a task that may write files. They often contain the names of those files.
-pub(crate) struct ArgumentsText(String);
+/// What a task may write on the controller besides the changes that it lists.
+pub(crate) struct PossibleWrites {
+    footprint: CommandEffects,
+    /// The task's arguments, which hold the hash of the content that it sends.
+    arguments: String,
+}
 
-impl ArgumentsText {
-    /// Returns a module's arguments, or `None` if the task does not run on the controller or is a
-    /// command that writes no files.
-    pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<ArgumentsText> {
+impl PossibleWrites {
+    /// Returns `None` if the task does not run on the controller.
+    pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<PossibleWrites> {
         if !is_controller(target) {
             return None;
         }
-        let is_command = playbook::controller_actions::traits(module).runs_command;
-        let may_write_files = !is_command
-            || !host::processes::effects::predict_for_task(module, args).creates_nothing();
-        may_write_files.then(|| ArgumentsText(Value::from(args.clone()).to_json().to_string()))
+        let traits = playbook::controller_actions::traits(module);
+        let footprint = if traits.only_runs_program || traits.runs_external_module {
+            predict_for_task(module, args)
+        } else {
+            let paths = modules::registry::written_path(module, args).map(PathBuf::from);
+            CommandEffects {
+                others: true,
+                paths: paths.into_iter().collect(),
+                ..Default::default()
+            }
+        };
+        let arguments = Value::from(args.clone()).to_json().to_string();
+        Some(PossibleWrites { footprint, arguments })
+    }
+
+    /// Adds the footprint to the overlay. Relative paths start at `directory`.
+    fn record(&self, directory: &Path, origin: &str) {
+        let paths = self.footprint.paths.iter().map(|path| directory.join(path));
+        // A directory may hold the project's sources, which stay certain.
+        let (directories, files): (Vec<_>, Vec<_>) = paths.partition(|path| path.is_dir());
+        files.iter().for_each(|path| planned::mark_content_unknown(path, origin));
+        if self.footprint.anything || !directories.is_empty() {
+            planned::record_possible_writer(origin, "");
+        } else if !self.footprint.creates_nothing() {
+            planned::unstable::record_possible_creator(origin);
+        }
     }
 }
 
@@ -86,7 +116,7 @@ impl ArgumentsText {
 pub(crate) async fn record_planned_changes(
     ctx: &TaskContext<'_>,
     target: &Target,
-    arguments_text: Option<ArgumentsText>,
+    writes: Option<PossibleWrites>,
     secret: bool,
     response: &Response,
 ) {
@@ -113,7 +143,7 @@ pub(crate) async fn record_planned_changes(
                 planned::mark_content_unknown(path, &origin)
             }
             (Kind::File, _)
-                if let Some(hash) = local_content_hash(ctx, change, arguments_text.as_ref()) =>
+                if let Some(hash) = local_content_hash(ctx, change, writes.as_ref()) =>
             {
                 let contents = ctx.run.remotes.contents().clone();
                 planned::record_lazy_file(
@@ -126,16 +156,13 @@ pub(crate) async fn record_planned_changes(
                 Some(content) => planned::record_file(path, content, secret),
                 None => planned::mark_content_unknown(path, &origin),
             },
-            _ if may_create_files(change) => arguments_text.iter().for_each(|arguments_text| {
-                planned::record_possible_writer(&origin, &arguments_text.0)
-            }),
             _ => {}
         }
     }
-    if matches!(response.status, Status::Unknown(_)) {
-        arguments_text
-            .iter()
-            .for_each(|arguments_text| planned::record_possible_writer(&origin, &arguments_text.0));
+    let has_unlisted_effects = matches!(response.status, Status::Unknown(_))
+        || response.changes.iter().any(may_create_files);
+    if let Some(writes) = writes.filter(|_| has_unlisted_effects) {
+        writes.record(&ctx.batch.instance.dir, &origin);
     }
 }
 
@@ -151,13 +178,13 @@ fn may_create_files(change: &Change) -> bool {
 fn local_content_hash(
     ctx: &TaskContext<'_>,
     change: &Change,
-    arguments_text: Option<&ArgumentsText>,
+    writes: Option<&PossibleWrites>,
 ) -> Option<String> {
     let after = &change.fields.iter().find(|field| field.name == "content")?.after;
     let (hash, size) = parse_displayed_digest(after.as_str().filter(|_| !after.has_secret())?)?;
     // For an existing file, a change may show only the part that differs.
     let is_whole = change.action == Action::Create
-        || arguments_text.is_some_and(|arguments_text| arguments_text.0.contains(hash));
+        || writes.is_some_and(|writes| writes.arguments.contains(hash));
     (is_whole
         && size <= MAX_CONTENT_BYTES.unsigned_abs()
         && ctx.run.remotes.contents().contains(hash))

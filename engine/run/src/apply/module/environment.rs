@@ -1,30 +1,46 @@
 //! The environment variables of a task.
 
 use super::check_mode::may_change_host;
+use super::request::only_reads_own_host;
 use crate::apply::context::{TaskContext, calls};
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Node;
 use playbook::controller_actions::Trait;
 use playbook::{controller_actions, short_name};
-use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::value::Value;
 
-/// In a plan, renders an `environment` dictionary with a placeholder for each value that is known
-/// only after apply. Returns `None` if `node` is not a literal dictionary or a value fails to
-/// render.
-fn render_with_placeholders(
-    ctx: &TaskContext<'_>,
-    scope: &HostScope,
-    node: &Node,
-) -> Option<Value> {
-    let pair = |(name, value): &(Node, Node)| {
+/// Returns true if a plan of the task is right whatever its environment: the module starts no program,
+/// or the plan does not run it.
+fn ignores_environment(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
+    let module = short_name(&ctx.task.action.module);
+    let traits = controller_actions::traits(module);
+    let is_independent = traits.only_touches_files
+        || traits.only_runs_program
+        || module == "template"
+        || only_reads_own_host(module);
+    Ok(is_independent && !may_change_host(ctx, scope)?)
+}
+
+/// Renders the known entries of an `environment` dictionary. Returns `None` if `node` is not a literal
+/// dictionary or a value fails to render.
+fn render_known_entries(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node) -> Option<Value> {
+    let render = |(name, value): &(Node, Node)| {
         let value = ctx.run.templates.render_value(value, &scope.template_scope()).ok()?;
-        Some((
-            name.raw_value().to_string(),
-            if value.first_unknown().is_some() { UNKNOWN_PLACEHOLDER.into() } else { value },
-        ))
+        Some((name.raw_value().to_string(), value))
     };
-    Some(Value::map(node.as_map()?.iter().map(pair).collect::<Option<Vec<_>>>()?))
+    let mut entries = node.as_map()?.iter().map(render).collect::<Option<Vec<_>>>()?;
+    entries.retain(|(_, value)| value.first_unknown().is_none());
+    Some(Value::map(entries))
+}
+
+/// Returns what the task's environment waits for, if the module cannot be planned without it.
+pub(crate) fn unknown_cause(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<String> {
+    if !calls::has_unknown_environment() {
+        return None;
+    }
+    let error = render_environment(ctx, scope).err()?;
+    (error.kind == Kind::Unknown).then_some(error.summary)
 }
 
 /// Environment variables with their values.
@@ -45,6 +61,7 @@ pub(crate) fn render_environment(
             for (key, value) in pairs {
                 match ctx.run.templates.render_value(value, &scope.template_scope()) {
                     Err(error) if error.kind == Kind::Undefined => {}
+                    Ok(value) if value.first_unknown().is_some() => {}
                     value => {
                         let value = value?;
                         variables.insert(key.raw_value().to_string(), value.reveal().to_string());
@@ -56,8 +73,8 @@ pub(crate) fn render_environment(
         }
         let render = || ctx.render_keyword(node, "environment", scope);
         let value = match calls::environment_layer(index).map_or_else(render, Ok) {
-            Err(error) if error.kind == Kind::Unknown && !may_change_host(ctx, scope)? => {
-                render_with_placeholders(ctx, scope, node).ok_or(error)?
+            Err(error) if error.kind == Kind::Unknown && ignores_environment(ctx, scope)? => {
+                render_known_entries(ctx, scope, node).ok_or(error)?
             }
             value => value?,
         };

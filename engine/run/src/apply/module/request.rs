@@ -16,10 +16,11 @@ mod recording;
 mod sending;
 
 pub(crate) use building::working_directory;
+pub(super) use decision::only_reads_own_host;
 pub(super) use sending::too_early_error;
 
 use super::check_mode::may_change_host;
-use super::controller_files::ArgumentsText;
+use super::controller_files::{self, PossibleWrites};
 use super::throttle::throttle_semaphore;
 use super::{ContentDisplay, journal, live_output};
 use crate::apply::context::TaskContext;
@@ -93,10 +94,13 @@ pub(crate) async fn send_with_journal_step(
             Mode::Plan { is_declared_read_only: false }
                 | Mode::Check { is_declared_read_only: false }
         );
-    let arguments_text =
-        if may_plan_writes { ArgumentsText::of(target, module, &args) } else { None };
+    let writes = if may_plan_writes { PossibleWrites::of(target, module, &args) } else { None };
     let reviewer = call.reviewer(&decisions, &args);
     let mut request = call.build_request(&decisions, settings, args, display, step.step())?;
+    request.needs_no_lock = ctx.run.mode.is_apply()
+        && !decisions.reach.host
+        && target.connection.host != ctx.host
+        && controller_files::is_controller(target);
 
     let throttle = throttle_semaphore(ctx, scope)?;
     let _throttle_permit = call.wait_until_ready(throttle.as_deref(), &request).await?;
@@ -112,7 +116,7 @@ pub(crate) async fn send_with_journal_step(
         call.record_baseline(watched_call, completion).await;
     }
     call.record_attempt(&decisions, step, &result);
-    Ok(call.record_completion(&decisions, arguments_text, result?).await)
+    Ok(call.record_completion(&decisions, writes, result?).await)
 }
 
 /// With `-vvv`, prints the privilege escalation command.

@@ -8,7 +8,7 @@ use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
 use formats::digest::ContentHasher;
 use language::diagnostic::{Diagnostic, Result};
-use language::files::planned::unstable::is_changed;
+use language::files::planned::unstable::{is_changed, require_unaffected};
 use language::template::Scope;
 use language::unstable::pinned;
 use protocol::unstable::expand_home;
@@ -24,9 +24,10 @@ use transport::ConnectionKind;
 /// on the controller.
 pub(crate) fn read(ctx: &TaskContext<'_>, args: &Map) -> Result<Value> {
     let source = args.get("src").map(|path| path.reveal().to_string()).unwrap_or_default();
+    let is_built = require_unaffected(Path::new(&source)).is_err();
     // The task itself reports invalid arguments, a missing source and a missing rsync.
     let digest = list(args).map_or(Ok(Value::Null), |listing| digest(ctx, &source, &listing))?;
-    Ok(if is_changed(Path::new(&source)) { Value::unknown("content") } else { digest })
+    Ok(if is_built || is_changed(Path::new(&source)) { Value::unknown("content") } else { digest })
 }
 
 /// In a plan that will be applied, reads the source of a task that is not simulated. Returns its digest if

@@ -2,9 +2,9 @@
 //! must not rule out another task because of it.
 
 use crate::apply::context::TaskContext;
-use crate::apply::context::keywords::condition_source;
 use crate::apply::outcome::TaskOutcome;
 use crate::vars::HostScope;
+use crate::vars::prediction::{DoubtfulRead, without_executing};
 use language::template::Condition;
 use language::yaml::Node;
 use plan::calls::Doubt;
@@ -14,7 +14,10 @@ use protocol::value::{Map, Value};
 impl TaskContext<'_> {
     /// In a plan, records that the variables which the task sets are only expected, if they are.
     pub(super) fn record_expected_results(&self, outcome: &TaskOutcome) {
-        let Some(log) = self.call_log() else { return };
+        let Some((log, prediction)) = self.call_log().zip(self.run.fleet.prediction.as_ref())
+        else {
+            return;
+        };
         let is_skipped = outcome.status == Status::Skipped;
         let sets_facts = playbook::short_name(&self.task.action.module) == "set_fact";
         let facts = || self.task.action.args.iter().filter(|_| sets_facts);
@@ -24,53 +27,52 @@ impl TaskContext<'_> {
             return;
         }
         let doubt = if is_skipped || sets_facts {
-            let values = facts().map(|(_, node)| node).filter(|_| !is_skipped);
-            let items = self.task.looped.iter().map(|task_loop| &task_loop.items);
-            let inputs = self.inherited.when.iter().chain(values).chain(items);
-            inputs.filter_map(|node| self.doubt_of_names_in(node)).max()
+            let reads = prediction.doubtful_reads(|| {
+                for scope in self.possible_item_scopes() {
+                    let _ = self.evaluate_conditions(&self.inherited.when, &scope);
+                    for (_, node) in facts().filter(|_| !is_skipped) {
+                        let _ = self.run.templates.render_value(node, &scope.template_scope());
+                    }
+                }
+            });
+            reads.iter().map(|read| read.doubt).max()
         } else {
-            log.doubts.of_machine(self.host)
+            let machines = outcome.delegate.as_deref().into_iter().chain([self.host]);
+            machines.filter_map(|machine| log.doubts.of_machine(machine)).max()
         };
         let Some(doubt) = doubt else { return };
         let runs_once = self.batch.is_linear() && self.bool_keyword("run_once").unwrap_or(false);
         let others = runs_once.then(|| self.batch.instance.batch.iter().map(String::as_str));
         for host in others.into_iter().flatten().chain([self.host]) {
-            names.iter().for_each(|name| log.doubts.mark_variable(host, name, doubt));
+            names.iter().for_each(|name| prediction.mark_doubtful(host, name, doubt));
         }
     }
 
-    /// Returns the highest doubt about a variable that an expression names directly.
-    pub(super) fn doubt_of_names_in(&self, expression: &Node) -> Option<Doubt> {
-        let source = condition_source(expression);
-        let names = source.split(|c: char| !c.is_alphanumeric() && c != '_');
-        self.call_log()?.doubts.of_variables(self.host, names)
+    /// Returns the expected results that `evaluate` reads.
+    pub(super) fn doubtful_reads(&self, evaluate: impl FnOnce()) -> Vec<DoubtfulRead> {
+        let prediction = self.run.fleet.prediction.as_ref();
+        prediction.map(|prediction| prediction.doubtful_reads(evaluate)).unwrap_or_default()
     }
 
-    /// Returns a scope in which the results with at least this doubt are unknown, if there are any.
-    pub(super) fn without_expected_results(
-        &self,
-        scope: &HostScope,
-        minimum: Doubt,
-    ) -> Option<HostScope> {
-        let names = self.call_log()?.doubts.variables(self.host, minimum).into_iter();
-        let unknown: Map = names.map(|name| (Value::str(&name), Value::unknown(name))).collect();
-        (!unknown.is_empty()).then(|| scope.with_locals(unknown).with_pending(None))
-    }
-
-    /// Returns the expected result that makes these conditions false in `scope`, if nothing else
-    /// does. `doubtful_scope` comes from `without_expected_results`.
-    pub(super) fn cause_of_doubt(
-        &self,
-        conditions: &[Node],
-        scope: &HostScope,
-        doubtful_scope: &HostScope,
-    ) -> Option<String> {
-        let Ok((Condition::Unknown(cause), _)) =
-            self.evaluate_conditions(conditions, doubtful_scope)
-        else {
-            return None;
+    /// If only a result from after a program makes the task's conditions false, returns its name and a
+    /// scope in which the host's results of that kind are unknown.
+    pub(super) fn doubt_about_skip(&self) -> Option<(String, HostScope)> {
+        let conditions = &self.inherited.when;
+        let mut is_skipped = false;
+        let mut reads =
+            self.doubtful_reads(|| is_skipped = self.are_false(conditions, &self.scope));
+        reads.retain(|read| is_skipped && read.doubt == Doubt::Program);
+        let first = reads.first()?;
+        let names = self.run.fleet.prediction.as_ref()?.doubtful_variables(self.host, first.doubt);
+        let unknown: Map =
+            names.into_iter().map(|name| (Value::str(&name), Value::unknown(name))).collect();
+        let scope = self.scope.with_locals(unknown).with_pending(None);
+        let cause = match without_executing(|| self.evaluate_conditions(conditions, &scope)) {
+            Ok((Condition::Unknown(cause), _)) => cause.to_string(),
+            // The scope does not reach into `hostvars`.
+            _ => reads.into_iter().find(|read| read.host != self.host)?.name,
         };
-        self.are_false(conditions, scope).then(|| cause.to_string())
+        Some((cause, scope))
     }
 
     /// Returns true if one of these conditions is known to be false.

@@ -14,13 +14,11 @@ use crate::apply::run::batch::includes::{IncludeRequest, IncludeTarget};
 use crate::graph::compile::{RoleCall, find_task_file, missing_file_error, role_name_location};
 use crate::graph::{Context, Step};
 use crate::vars::HostScope;
-use crate::vars::prediction::without_executing;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use language::source::SourceLocation;
 use language::template::Condition;
 use language::yaml::Node;
-use plan::calls::Doubt;
 use plan::event::Changed;
 use playbook::{Item, Vars, short_name};
 use protocol::arguments::FromValue;
@@ -143,8 +141,7 @@ async fn plan_if_skip_is_doubtful(ctx: &TaskContext<'_>, step: &Step) -> Option<
     if !ctx.run.mode.is_plan() || !ctx.run.options.targets.is_empty() || !ctx.start().await {
         return None;
     }
-    let scope = ctx.without_expected_results(&ctx.scope, Doubt::Program)?;
-    let cause = without_executing(|| ctx.cause_of_doubt(&ctx.inherited.when, &ctx.scope, &scope))?;
+    let (cause, scope) = ctx.doubt_about_skip()?;
     let ctx = TaskContext {
         started: OnceCell::new_with(Some(true)),
         ..TaskContext::new(

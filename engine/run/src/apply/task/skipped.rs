@@ -11,7 +11,7 @@ use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::vars::HostScope;
 use crate::vars::prediction::without_executing;
 use language::yaml::Node;
-use plan::calls::{Caller, Doubt, Grant};
+use plan::calls::{Caller, Grant};
 use plan::event::{Notice, Status};
 use playbook::short_name;
 use protocol::change::Change;
@@ -25,32 +25,21 @@ impl TaskContext<'_> {
         let items = outcome.value.get("results").and_then(Value::as_list).unwrap_or_default();
         let has_skipped = outcome.status == Status::Skipped
             || items.iter().any(|item| item.get("skipped").is_some());
-        if !has_skipped || !module_may_have_effects(module) || !log.grants_declared_state(self.host)
-        {
+        if !has_skipped || !module_may_have_effects(module) || log.is_strict() {
             return;
         }
-        let Some(doubtful_scope) = self.without_expected_results(&self.scope, Doubt::Step) else {
-            return;
-        };
+        let mut scopes = Vec::new();
+        let reads_of_items = self.doubtful_reads(|| scopes.extend(self.possible_item_scopes()));
         without_executing(|| {
-            let names_result = |node: &Node| self.doubt_of_names_in(node).is_some();
-            let task_loop = self.task.looped.as_ref();
-            let loops_over_results =
-                task_loop.is_some_and(|task_loop| names_result(&task_loop.items));
-            let is_expected = |node: &Node| {
-                let conditions = std::slice::from_ref(node);
-                loops_over_results
-                    || names_result(node)
-                    || self.cause_of_doubt(conditions, &self.scope, &doubtful_scope).is_some()
-            };
-            let (expected, fixed): (Vec<Node>, Vec<Node>) =
-                self.inherited.when.iter().cloned().partition(is_expected);
-            if expected.is_empty() {
-                return;
-            }
-            for scope in self.possible_item_scopes() {
+            for scope in scopes {
                 let scope = scope.with_pending(None);
-                if self.are_false(&fixed, &scope) || !self.are_false(&expected, &scope) {
+                let is_expected = |node: &Node| {
+                    let evaluate = || _ = self.are_false(std::slice::from_ref(node), &scope);
+                    !reads_of_items.is_empty() || !self.doubtful_reads(evaluate).is_empty()
+                };
+                let (expected, fixed): (Vec<Node>, Vec<Node>) =
+                    self.inherited.when.iter().cloned().partition(is_expected);
+                if !self.are_false(&expected, &scope) || self.are_false(&fixed, &scope) {
                     continue;
                 }
                 let call = calls::capture(|| self.describe_call(&scope, module));
@@ -68,7 +57,7 @@ impl TaskContext<'_> {
 
     /// Shows a skipped removal to the reviewer, or a program, of which nobody can tell what it destroys.
     fn list_skipped(&self, scope: &HostScope, change: Change) {
-        if !self.run.mode.will_be_applied() {
+        if self.run.options.lists_as_released && !self.run.mode.will_be_applied() {
             return;
         }
         let action =

@@ -68,7 +68,10 @@ impl Host {
     ) -> Result<(), ModuleError> {
         let resolved = self.files().resolve_symlinks(path)?;
         let creator = self.overlay.may_affect(Read::NewPath(&resolved.join("*")));
-        let creator = creator.map(|cause| cause.description);
+        // A directory that this task seems to create may come with a package, and be full.
+        let package =
+            || self.overlay.may_affect(Read::Entries(&resolved)).filter(|it| it.is_package);
+        let creator = creator.or_else(package).map(|cause| cause.description);
         if let Some(creator) = creator.filter(|_| self.allows_assumptions()) {
             let before = Value::unknown(format!("the files that {creator} creates"));
             self.record_change(contents_change(path, before, description));

@@ -76,14 +76,31 @@ fn includes(kind: &str, existing: &str, value: &str) -> bool {
     if let Some((existing, ports)) = parse_ports(kind, existing).zip(parse_ports(kind, value)) {
         return existing.traffic().contains(&ports.traffic());
     }
-    // firewalld quotes and orders the parts of a rich rule in its own way.
-    let parts = |rule: &str| {
-        let mut words = split_words(rule).ok()?;
-        words.sort();
-        Some(words)
-    };
-    existing == value
-        || kind == "rich-rule" && parts(value).is_some_and(|words| Some(words) == parts(existing))
+    let is_same_rule =
+        || rule_parts(value).is_some_and(|parts| Some(parts) == rule_parts(existing));
+    existing == value || kind == "rich-rule" && is_same_rule()
+}
+
+/// Returns the words of a rich rule, each with the element that it belongs to. firewalld quotes and
+/// orders them in its own way.
+fn rule_parts(rule: &str) -> Option<Vec<(String, String)>> {
+    let (mut parts, mut element) = (Vec::new(), String::new());
+    for word in split_words(rule).ok()? {
+        let (owner, word) = match word.split_once('=') {
+            Some(("family" | "priority", _)) => ("rule".to_owned(), word),
+            Some(_) => (element.clone(), word),
+            None if word == "limit" || word.eq_ignore_ascii_case("not") => {
+                (element.clone(), word.to_ascii_lowercase())
+            }
+            None => {
+                element.clone_from(&word);
+                (String::new(), word)
+            }
+        };
+        parts.push((owner, word));
+    }
+    parts.sort();
+    Some(parts)
 }
 
 /// Opens or closes ports as firewalld does: it merges overlapping ranges, and splits a range.

@@ -470,11 +470,13 @@ impl Units<'_> {
         let failure = Failure::new(format!(
             "Could not find the requested service {stem}: systemd has no unit {name}"
         ));
-        failure
-            .hint(suggestion.map_or("is its package installed?".to_string(), |n| {
+        let failure =
+            failure.hint(suggestion.map_or("is its package installed?".to_string(), |n| {
                 format!("did you mean `{n}`?")
-            }))
-            .into()
+            }));
+        // Generators make units of many kinds of files, such as fstab and init scripts.
+        let is_removed_by_plan = self.host.planned_state(KIND, &self.overlay_key(name)).is_some();
+        if is_removed_by_plan { failure.into() } else { self.host.defer_failure_in_plan(failure) }
     }
 
     /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its

@@ -5,6 +5,7 @@ use super::lists;
 use crate::plugins::Kind;
 use crate::template::before_2_19;
 use crate::template::rendering::plugins;
+use crate::template::rendering::take_branch;
 use crate::template::values::call_arguments::{Call, ValueFilter, is_missing_else, is_undefined};
 use crate::template::values::comparison;
 use crate::template::values::containers::{Dict, list, pairs};
@@ -37,7 +38,8 @@ pub(crate) const FILTERS: &[(&str, ValueFilter)] = &[
 ];
 
 fn default(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let fallback = || call.arg(0, "default_value").cloned().unwrap_or_else(|| JinjaValue::from(""));
+    let fallback =
+        || call.arg(0, "default_value").map_or_else(|| JinjaValue::from(""), take_branch);
     if call.is_undefined() || (call.flag(1, "boolean")? && !call.value.is_true()) {
         return Ok(fallback());
     }
@@ -74,7 +76,7 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
         && let Some(none) = call.arg(2, "none_val")
         && !none.is_none()
     {
-        return Ok(none.clone());
+        return Ok(take_branch(none));
     }
     let truth = match call.value.as_str() {
         Some(text) => !text.is_empty(),
@@ -82,7 +84,7 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     };
     let chosen = if truth { call.arg(0, "true_val") } else { call.arg(1, "false_val") };
     chosen
-        .cloned()
+        .map(take_branch)
         .ok_or_else(|| template_error("ternary needs a value for true and one for false"))
 }
 

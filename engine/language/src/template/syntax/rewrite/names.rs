@@ -39,6 +39,8 @@ pub(crate) const FOREIGN_NAMES: &str = "__engine__foreign_names";
 pub(crate) const BEGIN_DEFINED_TEST: &str = "__engine__begin_defined_test";
 /// Ends the `is defined` test that its first argument started.
 pub(crate) const END_DEFINED_TEST: &str = "__engine__end_defined_test";
+/// Like `END_DEFINED_TEST`, for an argument that a filter may ignore.
+pub(crate) const END_BRANCH: &str = "__engine__end_branch";
 /// Starts a section in which vaulted values stay encrypted.
 pub(crate) const BEGIN_ENCRYPTED: &str = "__engine__begin_encrypted";
 /// Ends the section that its first argument started.

@@ -392,6 +392,8 @@ fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map)
         PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
         _ => return Ok(()),
     };
+    planned::unstable::require_unaffected(&path)
+        .map_err(|reason| Diagnostic::new(Kind::Unknown, reason))?;
     let text = ctx.run.templates.vault().read_source(&path)?;
     let definition = Value::str(text.text());
     args.shift_remove("src");

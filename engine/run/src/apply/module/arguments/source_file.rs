@@ -31,7 +31,13 @@ pub(crate) fn find_source_file(
             let reason = format!("the contents of {}, which earlier tasks change", path.display());
             return Err(Box::new(Diagnostic::new(Kind::Unknown, reason)));
         }
-        PathLookup::There(path) => Some(path),
+        PathLookup::There(path) => {
+            if subdirectory != "templates" {
+                planned::unstable::require_unaffected(&path)
+                    .map_err(|reason| Diagnostic::new(Kind::Unknown, reason))?;
+            }
+            Some(path)
+        }
         PathLookup::Missing => None,
         PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
     };

@@ -255,7 +255,7 @@ impl<'a> ModuleCall<'a> {
 }
 
 /// Returns true if a module only reads the state of its host.
-pub(super) fn only_reads_own_host(module: &str) -> bool {
+pub(in crate::apply::module) fn only_reads_own_host(module: &str) -> bool {
     let is_local = |module: &Module| module.effects == Effects::Local || module.tells_facts;
     modules::registry::is_read_only(module) && modules::registry::find(module).is_some_and(is_local)
 }

@@ -3,7 +3,7 @@
 use super::ModuleCall;
 use super::decision::{Decisions, Declaration, only_reads_own_host};
 use crate::apply::context::calls;
-use crate::apply::module::controller_files::{self, ArgumentsText};
+use crate::apply::module::controller_files::{self, PossibleWrites};
 use crate::apply::module::{possible_removals, rules};
 use crate::apply::outcome::disclosure::record_private_content;
 use crate::apply::run::recheck::WatchedCall;
@@ -98,7 +98,7 @@ impl ModuleCall<'_> {
     pub(super) async fn record_completion(
         &self,
         decisions: &Decisions<'_>,
-        arguments_text: Option<ArgumentsText>,
+        writes: Option<PossibleWrites>,
         mut completion: Completion,
     ) -> Response {
         let ModuleCall { ctx, scope, target, .. } = *self;
@@ -122,14 +122,8 @@ impl ModuleCall<'_> {
         } else if !(ctx.run.mode.is_apply() || decisions.mode.is_live() || planning.is_only_checked)
         {
             let is_secret = decisions.has_secrets;
-            controller_files::record_planned_changes(
-                ctx,
-                target,
-                arguments_text,
-                is_secret,
-                &response,
-            )
-            .await;
+            controller_files::record_planned_changes(ctx, target, writes, is_secret, &response)
+                .await;
         }
         // The task changed login access, which the lockout guard must verify.
         if response.access {

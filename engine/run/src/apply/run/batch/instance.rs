@@ -101,9 +101,8 @@ pub(crate) fn load_vars_files(
             }
         }
         let paths = names.iter().flat_map(|n| [play.dir.join("vars").join(n), play.dir.join(n)]);
-        let found = paths
-            .map(|path| planned::lookup(&offline::locate_project_file(path), true))
-            .find(|found| *found != PathLookup::Missing);
+        let found = Some(planned::first_existing(paths.map(offline::locate_project_file), true))
+            .filter(|found| *found != PathLookup::Missing);
         if offline::is_tolerant() && !matches!(found, Some(PathLookup::There(_))) {
             // The rendered name may be secret, and may differ for every host.
             let written = choices.first().and_then(Node::as_str).filter(|_| !names.is_empty());

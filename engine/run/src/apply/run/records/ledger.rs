@@ -142,7 +142,21 @@ impl Run {
         let mark_applied = async |host: &String| -> language::diagnostic::Result<Option<String>> {
             let (connection, _) = self.connection_and_user(host)?;
             let _permit = self.limits.forks.acquire().await;
-            self.remotes.record_plan_use(&connection, &plan_id, &run_identity).await
+            match self.remotes.record_plan_use(&connection, &plan_id, &run_identity).await {
+                // The plan may be the one that frees a full disk.
+                Err(error)
+                    if error.kind == Kind::Failed
+                        && matches!(
+                            self.remotes.find_plan_use(&connection, &plan_id).await,
+                            Ok(None)
+                        ) =>
+                {
+                    let summary = format!("{host} will not remember that this plan was applied");
+                    self.warn(Diagnostic::input(summary).note(error.summary));
+                    Ok(None)
+                }
+                result => result,
+            }
         };
         let earlier_uses = futures::future::join_all(hosts.iter().map(mark_applied)).await;
         if earlier_uses.iter().any(|earlier_uses| matches!(earlier_uses, Ok(Some(_)))) {

@@ -44,6 +44,7 @@ impl Packages<'_> {
         if !apt_output.success()
             && !self.host.is_live()
             && (is_list_update_planned || self.simulation_may_differ())
+            && !self.stays_missing(pending, &apt_output)
         {
             if verb == "remove" {
                 return Err(crate::packages::unknown_removal());
@@ -67,6 +68,14 @@ impl Packages<'_> {
         self.predict_marks(&steps, pending)?;
         // A plan returns the simulation's output.
         Ok(self.run_recorded_steps(&command, verb, &steps, pending)?.or(Some(apt_output)))
+    }
+
+    /// Returns true if the lists that this plan has fetched lack a package, and no earlier step may add
+    /// a source.
+    fn stays_missing(&mut self, pending: &[PackageSpec], output: &Output) -> bool {
+        matches!(self.host.fetched_package_lists, Some(Some(_)))
+            && pending.iter().any(|spec| reports_missing_package(&spec.name, output))
+            && !self.host.overlay().may_add_package_source()
     }
 
     /// Runs `command` without simulating it first, and records the steps that its hook reports.
