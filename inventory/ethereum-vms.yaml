@@ -9,8 +9,6 @@ machines:
     groups: [ethereum]
     image: debian-12
     memory: 1536M
-    # The image has no package lists.
-    cloud_init: {package_update: true}
     # The JSON-RPC port of ethereum-0 is http://127.0.0.1:8545, that of ethereum-1 is 8546, and so on.
     ports:
       - {guest: 8545}

@@ -9,8 +9,6 @@ machines:
     count: 3
     groups: [zookeeper, jubatus]
     image: debian-12
-    # The image has no package lists.
-    cloud_init: {package_update: true}
     # The proxy of juba-0 is at 127.0.0.1:9190, that of juba-1 at 9191, and so on.
     ports:
       - {guest: 9190}

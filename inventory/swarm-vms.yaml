@@ -10,8 +10,6 @@ machines:
     image: debian-12
     cpus: 2
     memory: 2G
-    # The image has no package lists.
-    cloud_init: {package_update: true}
     # The application on swarm-0 is https://127.0.0.1:8443, on swarm-1 it is 8444, and so on. The certificate is self-signed.
     ports:
       - {guest: 443, host: 8443}

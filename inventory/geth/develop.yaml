@@ -8,12 +8,12 @@ geth:
       geth_context: test
       geth_network: hoodi
       # Keep this current: a node stops following its network at the next hard fork. See github.com/ethereum/go-ethereum/releases.
-      geth_image: ethereum/client-go:v1.17.5
+      geth_image: ethereum/client-go:v1.17.6
       geth_storage: 100Gi
       geth_cpu: "1"
       geth_memory: 4Gi
       geth_rpc_service: NodePort
-      geth_rpc_api: [eth, net, web3, txpool, debug]
+      geth_rpc_api: [eth, net, web3, txpool]
       # The nodes sync only with a consensus client. Connect your own, or set these two variables.
       # geth_consensus_image: sigp/lighthouse:v8.0.0
       # geth_checkpoint_url: https://beacon.example.org

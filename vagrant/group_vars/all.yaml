@@ -5,6 +5,7 @@ quorum_binary: "{{ build }}/geth"
 quorum_bootnode_binary: "{{ build }}/bootnode"
 jubatus_programs: "{{ build }}"
 ethereum_client: "{{ build }}/ethereumjs.tar.gz"
+cometbft_chain: vagrant-1
 
 # The default application for `swarm`, and the secret from which its passwords are derived.
 stack_image: nginx:stable

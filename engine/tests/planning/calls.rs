@@ -397,7 +397,7 @@ fn a_missing_file_is_only_a_possible_removal_after_any_step() {
     ] {
         let removal = "file: {path: '{{ playbook_dir }}/default.conf', state: absent}";
         let project = Project::with_tasks(&format!("{PROBE}\n    - {earlier}\n    - {removal}"));
-        let plan = project.run(0, "plan");
+        let plan = project.run(0, "plan -v");
         assert!(
             plan.contains("Removes, if an earlier step") && !plan.contains("- file "),
             "{plan}"
@@ -481,7 +481,7 @@ fn nothing_is_stored_about_the_parts_of_hidden_content() {
         let task = format!(
             "{{copy: {{dest: out, content: 'pin=12 {{{{ probe.rc }}}}', mode: '{mode}'}}{keyword}}}"
         );
-        let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
+        let project = Project::with_tasks(&format!("{PROBE}\n    - command: sh build\n    - {task}"));
         project.run(0, "plan --out plan.json");
         assert_eq!(read(&project, "plan.json").contains("\"outline\""), is_stored, "{task}");
     }

@@ -35,7 +35,7 @@ fn a_comment_shows_each_change_and_removals_first() {
 
 #### Destructive changes
 
-- **remove** directory `/{{ inventory_hostname }}` **with 1 to 3 files**\\
+- **remove** directory `/‹host›` **with 1 to 3 files**\\
   on web1, web2 — Drop the uploads (`site.yaml:7`)
 
 #### Other changes

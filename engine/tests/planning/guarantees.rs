@@ -13,7 +13,8 @@ const RESTART: &str = "\n  handlers:\n    - {name: Restart, command: touch resta
 
 #[track_caller]
 fn plan_and_apply(project: &Project) -> String {
-    let plan = project.run(0, "plan --out plan.json");
+    project.run(0, "plan --out plan.json");
+    let plan = project.run(0, "show -v plan.json");
     project.run(0, "apply plan.json");
     plan
 }
@@ -211,7 +212,7 @@ fn a_skipped_removal_is_listed_if_a_command_may_enable_it() {
         for name in ["conf", "cache/entry", "data"] {
             project.write(name, "");
         }
-        let plan = project.run(0, &format!("plan --out plan.json{rule}"));
+        let plan = project.run(0, &format!("plan -v --out plan.json{rule}"));
         assert!(plan.contains("? - file cache") && !plan.contains("file data"), "{plan}");
         project.run(code, "apply plan.json");
         assert_eq!(project.path("cache").exists(), code != 0);

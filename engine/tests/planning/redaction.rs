@@ -85,7 +85,7 @@ fn only_secrets_are_redacted() {
     assert_contains_all(
         &changed,
         &[
-            "      -(sensitive)\n      -(sensitive)\n      -(sensitive)\n      +colour = red\n      +pin = (sensitive)\n",
+            "      -(sensitive) × 3 lines\n      +colour = red\n      +pin = (sensitive)\n",
             "       colour = green\n",
         ],
     );

@@ -76,7 +76,7 @@ fn a_request_that_a_plan_only_expects_to_skip_is_listed() {
     - {uri: {url: URL/live, method: DELETE}, when: copied.changed}",
     );
     project.write("switch", "printf live > value");
-    let plan = project.run(0, "plan --out plan.json");
+    let plan = project.run(0, "plan -v --out plan.json");
     assert!(plan.contains("uri DELETE"), "{plan}");
     project.run(0, "apply plan.json");
     assert_eq!(server.requests().len(), 1);

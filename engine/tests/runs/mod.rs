@@ -8,6 +8,7 @@ mod destroy;
 mod drift;
 mod generated;
 mod genesis;
+mod genesis;
 mod host_state;
 mod interruptions;
 mod last_result;

@@ -187,7 +187,7 @@ impl Environments {
             .enumerate()
             .map(|(index, age)| {
                 let pod = format!("--namespace=geth-{environment}*' exec geth-{index} '*");
-                let status = format!("Geth/v1.17.5, full node, peers {index}, height 7");
+                let status = format!("Geth/v1.17.6, full node, peers {index}, height 7");
                 format!("{pod}peerCount*) echo '\"{status}\"';; {pod}) echo {age};; ")
             })
             .collect();
@@ -246,7 +246,7 @@ fn five_environments_from_one_playbook(environments: Environments) {
         "{}",
         stalled.err
     );
-    let status = "geth-1: Geth/v1.17.5, full node, peers 1, height 7";
+    let status = "geth-1: Geth/v1.17.6, full node, peers 1, height 7";
     assert!(stalled.err.contains(status), "{}", stalled.err);
     let tolerant = ["-e", "geth_max_block_age=900", "-e", "geth_replicas=2"];
     environments.check("qa", &[12, 600], &tolerant).expect_exit(0);

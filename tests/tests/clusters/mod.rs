@@ -2,6 +2,7 @@
 
 mod chains;
 mod cluster;
+mod cometbft;
 mod engines;
 mod ethereum;
 mod geth;

@@ -1,6 +1,8 @@
 //! Lists what a plan's tasks do without reporting a change, the skipped tasks that may run, and the
 //! possible removals.
 
+use protocol::model::kind::Kind;
+use host::processes::effects::is_read_only_line;
 use super::outline::format_machines;
 use super::text::{Style, format_hosts};
 use indexmap::IndexSet;
@@ -57,7 +59,7 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
 }
 
 /// Returns the entries that a text plan lists, and those that it only counts. If it `is_folded`, it
-/// lists only what is certain to run beside its changes.
+/// counts what is not expected to happen, and the queries of a plan without changes.
 pub(super) fn split(
     entries: &[Unreported],
     plan: &Plan,
@@ -65,7 +67,8 @@ pub(super) fn split(
 ) -> (Vec<Unreported>, Vec<Unreported>) {
     let has_work = plan.totals().has_work();
     entries.iter().cloned().partition(|Unreported { action, .. }| {
-        !is_folded || has_work && !action.is_skipped && !action.is_possible_removal
+        let is_query = || action.kind == Kind::Command.name() && is_read_only_line(&action.name);
+        !is_folded || !action.is_skipped && !action.is_possible_removal && (has_work || !is_query())
     })
 }
 
@@ -75,13 +78,12 @@ pub(super) fn count(entries: &[Unreported]) -> Option<String> {
     let quiet = entries.iter().map(|entry| &entry.action);
     let quiet = quiet.filter(|action| !action.is_skipped && !action.is_possible_removal).count();
     let counts = [
-        (quiet, "step", " that report no change"),
+        (quiet, "read-only command", ""),
         (skipped, "skipped step", " that may still run"),
         (possible_removals(entries).len(), "possible removal", ""),
     ];
     let describe = |(count, noun, clause): (usize, &str, &str)| {
-        let clause = if count == 1 { clause.replace("report", "reports") } else { clause.into() };
-        (count > 0).then(|| pluralize(count, noun) + &clause)
+        (count > 0).then(|| pluralize(count, noun) + clause)
     };
     let parts: Vec<String> = counts.into_iter().filter_map(describe).collect();
     (!parts.is_empty()).then(|| format!("-v lists {}.", parts.join(", ")))

@@ -5,6 +5,7 @@ pub(crate) mod argument_spec;
 pub(crate) mod assert;
 pub(crate) mod debug_and_fail;
 pub(crate) mod fetch;
+mod genesis;
 pub(crate) mod meta;
 mod original;
 pub(crate) mod pause;
@@ -184,6 +185,7 @@ pub(crate) async fn dispatch(
             }
         }
         "async_status" => Box::pin(background::status(ctx, scope, args)).await,
+        "genesis" => Box::pin(genesis::genesis(ctx, scope, args)).await,
         "fetch" => Box::pin(fetch::fetch(ctx, scope, &args)).await,
         "synchronize" => Box::pin(synchronize::synchronize(ctx, scope, args)).await,
         "wait_for_connection" => Box::pin(raw::wait_for_connection(ctx, scope, &args)).await,

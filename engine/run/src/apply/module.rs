@@ -9,6 +9,7 @@ pub(crate) mod controller_files;
 pub(crate) mod environment;
 pub(crate) mod external;
 pub(crate) mod http;
+pub(crate) mod inspection;
 pub(crate) mod journal;
 mod live_output;
 pub(crate) mod placeholder;
@@ -411,11 +412,15 @@ pub(crate) async fn unknown_arguments_result(
     args: &Map,
     cause: &str,
 ) -> ActionResult {
+    let mut changes = Vec::new();
+    if ctx.run.mode.is_plan() && module == "systemd_unit" {
+        changes = Box::pin(inspection::certain_restart(ctx, scope, args)).await;
+    }
     if !ctx.run.mode.is_apply() && !modules::registry::is_read_only(module) {
         let reason = format!("the task `{}`", ctx.task_info.name);
         Box::pin(mark_changes_unknown(ctx, scope, args, &reason)).await;
     }
-    ActionResult::unknown(ctx.wait_for_unknown("depends on", cause))
+    ActionResult { changes, ..ActionResult::unknown(ctx.wait_for_unknown("depends on", cause)) }
 }
 
 /// Returns true if results should include `invocation`, as enabled by `ansible_inject_invocation`,

@@ -6,5 +6,6 @@ pub mod mount_check;
 pub(crate) mod mount_options;
 mod mount_records;
 pub mod mount_table;
+mod mount_holders;
 pub mod mounts;
 pub mod settings;

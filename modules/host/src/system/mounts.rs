@@ -527,7 +527,8 @@ impl Mounts<'_> {
         self.run_mount_command(
             &["umount", "--", &line.path],
             &format!("Error unmounting {}", line.path),
-        )?;
+        )
+        .map_err(|error| super::mount_holders::name_holders(error, path))?;
         self.store_prediction(line, false);
         if !self.host.is_live() {
             // The directory underneath cannot be inspected until it is unmounted.

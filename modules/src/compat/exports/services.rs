@@ -23,7 +23,8 @@ pub mod systemd {
 }
 
 pub mod systemd_unit {
-    pub use ::system::services::systemd_unit::{Args, MODULE, MODULE_TRAITS, State};
+    pub use ::system::services::systemd_unit::released::Args;
+    pub use ::system::services::systemd_unit::{MODULE, MODULE_TRAITS, State};
 }
 
 pub mod sysvinit {

@@ -85,7 +85,10 @@ contract::module! {
           Unless its mode is not executable, the file must be a program for the host's operating \
           system and processor, or a script that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
           it finds its shared libraries if the old program does. A plan never runs the new program.",
-    examples: [r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#],
+    examples: [
+        r#"{"name": "shop", "version": "2.1.0", "url": "https://example.org/shop-2.1.0-linux-amd64.tar.gz", "checksum": "sha256:https://example.org/SHA256SUMS"}"#,
+        r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#,
+    ],
 }
 
 fn warn_about_unquoted_version(given: &Map, host: &mut Host) -> Result<(), ModuleError> {

@@ -1,6 +1,7 @@
 //! The `systemd_unit` module: manages a unit file together with the running unit.
 
 mod drop_ins;
+mod ready;
 mod render;
 mod startable;
 
@@ -9,7 +10,7 @@ use contract::{arguments, module};
 use drop_ins::with_drop_ins;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
-use host::unstable::UnitInputs;
+use host::unstable::{Readiness, UnitInputs};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
@@ -30,45 +31,65 @@ choices! {
     }
 }
 
-arguments! {
-    pub struct Args {
-        @no_leading_dash ["name"];
-        /// The unit name. `.service` is appended if the name has no unit type.
-        name: String,
-        /// The complete unit file, as an alternative to the section arguments.
-        content: Option<String>,
-        /// The `[Unit]` section. A list value repeats its key.
-        unit: Option<Map>,
-        /// The `[Service]` section. `Environment` may be a dictionary, whose values are taken
-        /// literally. Quote octal values such as `UMask`.
-        service: Option<Map>,
-        /// The `[Timer]` section.
-        timer: Option<Map>,
-        /// The `[Socket]` section.
-        socket: Option<Map>,
-        /// The `[Install]` section.
-        install: Option<Map>,
-        /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
-        enabled: bool = true,
-        /// The desired state. `absent` stops and disables the unit and removes its file. No state
-        /// leaves a service to its timer or socket, so install such a service with `template`.
-        state: State = State::Started,
-        /// If true, restart a running unit if its file, its program or a watched path has changed
-        /// since it started.
-        restart_on_change: bool = true,
-        /// Paths that trigger a restart if they have changed since the unit started. Directories
-        /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
-        /// to an interpreter. Deleting a path or mounting over it counts as a change if an earlier
-        /// apply has seen the path.
-        watch: Option<Vec<String>>,
-        /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
-        /// `~/.config/systemd/user` for a user unit.
-        path: Option<String>,
-        /// The service manager to use: the system's, the current user's, or the global
-        /// configuration for all users.
-        scope: ManagerScope = ManagerScope::System,
-        /// The permissions of the unit file. Defaults to 0644, but a private file stays private.
-        mode: Option<Mode>,
+contract::with_released_arguments! {
+    arguments! {
+        struct Args {
+            @no_leading_dash ["name"];
+            /// The unit name. `.service` is appended if the name has no unit type.
+            name: String,
+            /// The complete unit file, as an alternative to the section arguments.
+            content: Option<String>,
+            /// The `[Unit]` section. A list value repeats its key.
+            unit: Option<Map>,
+            /// The `[Service]` section. `Environment` may be a dictionary, whose values are taken
+            /// literally. Quote octal values such as `UMask`.
+            service: Option<Map>,
+            /// The `[Timer]` section.
+            timer: Option<Map>,
+            /// The `[Socket]` section.
+            socket: Option<Map>,
+            /// The `[Install]` section.
+            install: Option<Map>,
+            /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
+            enabled: bool = true,
+            /// The desired state. `absent` stops and disables the unit and removes its file. No state
+            /// leaves a service to its timer or socket, so install such a service with `template`.
+            state: State = State::Started,
+            /// If true, restart a running unit if its file, its program or a watched path has changed
+            /// since it started.
+            restart_on_change: bool = true,
+            /// Paths that trigger a restart if they have changed since the unit started. Directories
+            /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
+            /// to an interpreter. Deleting a path or mounting over it counts as a change if an earlier
+            /// apply has seen the path.
+            watch: Option<Vec<String>>,
+            /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
+            /// `~/.config/systemd/user` for a user unit.
+            path: Option<String>,
+            /// The service manager to use: the system's, the current user's, or the global
+            /// configuration for all users.
+            scope: ManagerScope = ManagerScope::System,
+            /// The permissions of the unit file. Defaults to 0644, but a private file stays private.
+            mode: Option<Mode>,
+            /// The service is ready when this TCP port accepts connections.
+            #[added_after = "0.3.0"]
+            ready_port: Option<u16>,
+            /// The address for `ready_port`.
+            #[added_after = "0.3.0"]
+            ready_host: String = "localhost".to_string(),
+            /// The service is ready when this HTTP URL answers with a status of 2xx.
+            #[added_after = "0.3.0"]
+            ready_url: Option<String>,
+            /// A regular expression that the answer of `ready_url` must match.
+            #[added_after = "0.3.0"]
+            ready_pattern: Option<String>,
+            /// How many seconds the service may take to become ready.
+            #[added_after = "0.3.0"]
+            ready_timeout: u64 = 120,
+            /// Only report whether the program or a watched path has changed. Set by `engine`.
+            #[added_after = "0.3.0"]
+            only_restart as "_only_restart": bool = false,
+        }
     }
 }
 
@@ -99,8 +120,12 @@ module! {
           A service that the task starts must stay up for three seconds. If it crashes once, it must \
           then stay up for ten. A service that is found crash-looping is restarted and checked in \
           the same way. Repeated exits that are further apart cause a warning, and so does a service \
-          that ends at once without an error.",
+          that ends at once without an error.\n\n\
+          With `ready_port` or `ready_url`, the task waits until the service is ready, even if nothing has \
+          changed. A rolling update therefore stops at a node that does not come back. `drift` reports a \
+          service that is not ready, and an undo waits for it too, unless the check contains a secret.",
     examples: [
+        r#"{"name": "shop", "service": {"ExecStart": "/usr/local/bin/shop --port 8080", "DynamicUser": true, "Restart": "on-failure"}, "install": {"WantedBy": "multi-user.target"}, "ready_url": "http://localhost:8080/health"}"#,
         r#"{"name": "engine-example", "service": {"ExecStart": "/bin/sleep infinity"}, "install": {"WantedBy": "multi-user.target"}}"#,
         r#"{"name": "engine-example", "state": "absent"}"#,
     ],
@@ -115,6 +140,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .into());
     }
     let file = unit_directory(args, host).join(&name);
+    if args.only_restart {
+        return report_restart(args, &name, &file, host);
+    }
+    let readiness = ready::declared_check(args)?;
     if args.state == State::Absent {
         return remove_unit(&name, scope, file, host);
     }
@@ -143,6 +172,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ..DesiredPath::default()
     };
     let file_changed = host.files().converge(&file, &desired)?;
+    Readiness::note(readiness.as_ref(), host, scope, &name, &content);
     let mut units = host.units(scope);
     let mut unit = units.observe(&name)?;
     // An interrupted apply may have written the file without reloading systemd.
@@ -208,12 +238,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let running = if host.has_changes() { host.units(scope).observe(&name)? } else { found };
         inputs(args, &name, &running, &file, host).record(host, &running)?;
     }
+    if let Some(readiness) = readiness.filter(|_| run != RunState::Stopped) {
+        ready::require(&readiness, host, scope, &name)?;
+    }
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())
         .with("state", if args.state == State::Stopped { "stopped" } else { "started" })
         .with("enabled", args.enabled)
         .with("status", host.unit_status(&unit)))
+}
+
+/// Reports the restart of a running unit whose new file the plan does not know.
+fn report_restart(args: &Args, name: &str, file: &Path, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let unit = host.units(args.scope.to_scope()).observe(name)?;
+    if unit.is_running()
+        && restarts_if_changed(args)
+        && (args.state == State::Restarted || has_changed_since_start(args, name, &unit, file, host)?)
+    {
+        let change = Change::new(Action::Update, Kind::Unit.name(), name);
+        host.record_change(change.field("state", "active", "restarted"));
+    }
+    Ok(Outcome::new())
 }
 
 /// Fails if `content` must not become, or remain, the unit's file.

@@ -12,8 +12,6 @@ use protocol::change::{Action, Change};
 use protocol::messages::{Response, Status};
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
-use protocol::wire::{Mode, Permission, Request};
-use remote::unstable::run_request;
 use std::io;
 use std::path::{Path, PathBuf};
 use transport::ConnectionKind;
@@ -202,11 +200,7 @@ async fn read_planned_content(
         ("src".into(), Value::str(path.to_str()?)),
         ("_most".into(), Value::Int(MAX_CONTENT_BYTES + 1)),
     ]);
-    let id = ctx.run.new_request_id();
-    let request = Request::for_module(id, "slurp", args, Mode::PLAN, Permission::ReadOnly);
-    let completion =
-        run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
-    let response = completion.await.ok()?.response;
+    let response = super::inspection::ask(ctx, target, "slurp", args).await.ok()?;
     let content = STANDARD.decode(response.returns.get("content")?.as_str()?).ok()?;
     (content.len() as i64 <= MAX_CONTENT_BYTES).then_some(content)
 }

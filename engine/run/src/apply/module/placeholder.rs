@@ -44,8 +44,11 @@ pub(crate) fn add_if_unknown(
         Kind::Command => placeholder.name.is_empty(),
         _ => true,
     });
-    if !result.changes.iter().any(|change| url_passwords::redact(&change.name) == placeholder.name)
-    {
+    // A restart says nothing about the unit's file.
+    let describes_task = |change: &Change| {
+        url_passwords::redact(&change.name) == placeholder.name && module != "systemd_unit"
+    };
+    if !result.changes.iter().any(describes_task) {
         result.changes.push(placeholder);
     }
     result

@@ -17,7 +17,7 @@ mod sending;
 
 pub(crate) use building::working_directory;
 pub(super) use decision::only_reads_own_host;
-pub(super) use sending::too_early_error;
+pub(crate) use sending::too_early_error;
 
 use super::check_mode::may_change_host;
 use super::controller_files::{self, PossibleWrites};

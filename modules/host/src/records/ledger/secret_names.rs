@@ -70,6 +70,11 @@ impl TaskSecrets {
         caseless::replace(name, secrets_in(name, &self.in_names), MASK)
     }
 
+    /// Returns true if a text contains a secret, or its task has `no_log`.
+    pub(super) fn may_be_in(&self, text: &str) -> bool {
+        self.is_no_log || self.mask(text) != text
+    }
+
     /// Returns true if `piece` is a substring of a secret.
     pub(super) fn any_contains(&self, piece: &str) -> bool {
         let piece = caseless::fold(piece);

@@ -460,6 +460,12 @@ impl Host {
         Ok(())
     }
 
+    /// Returns true if a text from the task's arguments must not be stored.
+    pub(crate) fn may_be_secret(&self, text: &str) -> bool {
+        let tracker = self.memory.module_run.get::<TrackedTask>();
+        tracker.is_none_or(|tracker| tracker.secrets.may_be_in(text))
+    }
+
     /// Stops collecting resources.
     pub fn take_tracked(&mut self) -> Option<TrackedTask> {
         self.memory.module_run.take()

@@ -5,6 +5,7 @@ mod aliases;
 mod converge;
 mod dbus;
 pub(crate) mod inputs;
+pub(crate) mod readiness;
 pub(crate) mod recently_started;
 mod reload;
 mod show;

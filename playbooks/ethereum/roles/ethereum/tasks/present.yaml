@@ -20,6 +20,19 @@
   include_tasks: missing.yaml
   when: ethereum_missing | length > 0
 
+# Debian's cloud images have no package lists.
+- name: Look for package lists
+  find:
+    paths: /var/lib/apt/lists
+    patterns: "*_Packages*"
+  register: ethereum_package_lists
+  when: ansible_facts.pkg_mgr == 'apt'
+
+- name: Fetch the package lists
+  apt:
+    update_cache: true
+  when: ethereum_package_lists.matched | default(1) == 0
+
 - name: Install Node.js
   package:
     name: "{{ ethereum_nodejs }}"
@@ -149,6 +162,7 @@
   genesis:
     path: "{{ ethereum_home }}/genesis.json"
     data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
+    replace: "{{ not ethereum_has_started }}"
     parts: >-
       {{ ethereum_nodes | map(attribute='ethereum_genesis' if ethereum_has_started else 'ethereum_part', default=none) | list }}
     merge: [alloc]

@@ -1,3 +1,8 @@
+- name: Warn that the inventory does not choose geth's version
+  debug:
+    msg: "warning: {{ geth_image }} is only the default, and may not know the next hard fork. Set geth_image in the inventory"
+  when: "'geth_image' not in hostvars[inventory_hostname]"
+
 - name: Check that there is a secret for the consensus client
   assert:
     that: geth_network == 'dev' or geth_jwt is match('(0x)?[0-9a-fA-F]{64}$')

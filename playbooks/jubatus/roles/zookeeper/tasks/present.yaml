@@ -21,6 +21,19 @@
   check_mode: false
   failed_when: false
 
+# Debian's cloud images have no package lists.
+- name: Look for package lists
+  find:
+    paths: /var/lib/apt/lists
+    patterns: "*_Packages*"
+  register: zookeeper_package_lists
+  when: ansible_facts.pkg_mgr == 'apt'
+
+- name: Fetch the package lists
+  apt:
+    update_cache: true
+  when: zookeeper_package_lists.matched | default(1) == 0
+
 - name: Install ZooKeeper
   package:
     name: "{{ zookeeper_package }}"

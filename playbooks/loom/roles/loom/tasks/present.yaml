@@ -185,6 +185,7 @@
   genesis:
     path: "{{ loom_home }}/chaindata/config/genesis.json"
     data: "{{ loom_home }}/{{ loom_block_store }}"
+    replace: "{{ not loom_holders }}"
     parts: >-
       {{ loom_records | map(attribute='chain', default=none) | list if loom_holders
          else loom_nodes | map('extract', hostvars, 'loom_chain') | map('combine', {'has_data': false}) | list }}
@@ -198,6 +199,7 @@
   genesis:
     path: "{{ loom_home }}/genesis.json"
     data: "{{ loom_home }}/{{ loom_block_store }}"
+    replace: "{{ not loom_holders }}"
     parts: >-
       {{ loom_records | map(attribute='contracts', default=none) | list if loom_holders
          else loom_nodes | map('extract', hostvars, 'loom_contracts') | map('combine', {'has_data': false}) | list }}

@@ -1,3 +1,16 @@
+# Debian's cloud images have no package lists.
+- name: Look for package lists
+  find:
+    paths: /var/lib/apt/lists
+    patterns: "*_Packages*"
+  register: cluster_package_lists
+  when: ansible_facts.pkg_mgr == 'apt'
+
+- name: Fetch the package lists
+  apt:
+    update_cache: true
+  when: cluster_package_lists.matched | default(1) == 0
+
 - name: Add the package repositories
   yum_repository:
     name: "{{ item.name }}"

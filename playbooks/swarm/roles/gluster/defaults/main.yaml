@@ -9,3 +9,6 @@ gluster_brick: /var/lib/shared
 # Volume options for `gluster volume set`.
 gluster_volume_options:
   network.ping-timeout: "10"
+
+# How many seconds a replaced keeper may take to copy all files.
+gluster_heal_timeout: 3600

@@ -1,3 +1,12 @@
+- name: Check that this host's copy is complete
+  shell: "{{ gluster_heal_check }}"
+  register: gluster_healed
+  until: gluster_healed.rc == 0
+  retries: 12
+  delay: 5
+  changed_when: false
+  when: cluster_keeps
+
 - name: Write a file on every host
   copy:
     content: "{{ inventory_hostname }}\n"

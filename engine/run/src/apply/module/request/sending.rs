@@ -77,7 +77,7 @@ impl ModuleCall<'_> {
 }
 
 /// Returns the error of a task that was prepared speculatively, and must be prepared again.
-pub(in crate::apply::module) fn too_early_error() -> Box<Diagnostic> {
+pub(crate) fn too_early_error() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished"))
 }
 

@@ -2,7 +2,7 @@
 //! another one can never join it.
 
 use super::merge::get_path;
-use super::{Args, numbers, own};
+use super::{Args, founders, numbers, own};
 use host::Host;
 use host::files::FileKind;
 use protocol::change::{Action, Change};
@@ -14,6 +14,8 @@ use serde_json::Value as Json;
 const HAS_DATA: &str = "has_data";
 /// The return value with the text of a started node's genesis.
 const AGREED: &str = "agreed_text";
+/// The return value with the text of a merged genesis, on a node that has no data.
+const MERGED: &str = "merged_text";
 const REPLACE_HINT: &str =
     "to start a new chain instead, set `replace: true` and delete the data of every node";
 
@@ -36,7 +38,7 @@ pub(super) fn has_data(args: &Args, host: &mut Host) -> Result<bool, ModuleError
 }
 
 /// Returns the text of this node's genesis file if the node has started.
-fn started_text(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+pub(super) fn started_text(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     if !has_data(args, host)? {
         return Ok(None);
     }
@@ -50,7 +52,9 @@ pub(super) fn describe_node(args: &Args, host: &mut Host) -> Result<Outcome, Mod
         return Ok(Outcome::new());
     }
     let agreed = started_text(args, host)?.map_or(Value::Null, Value::from);
-    Ok(Outcome::new().with(HAS_DATA, has_data(args, host)?).with(AGREED, agreed))
+    let has_data = has_data(args, host)?;
+    let merged = if has_data { None } else { own::merged_text(args, host)? };
+    Ok(Outcome::new().with(HAS_DATA, has_data).with(AGREED, agreed).with(MERGED, merged))
 }
 
 /// Decides between the genesis of the started nodes and a merge.
@@ -91,7 +95,7 @@ pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Sour
 }
 
 /// Returns the genesis that all `holders` have. Each is a description of a node and its file's text.
-fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Source, ModuleError> {
+pub(super) fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Source, ModuleError> {
     let parse = |(node, text): &(String, String)| {
         numbers::parse(text.as_bytes()).map_err(|error| {
             ModuleError::failed(format!("the genesis of {node} is not JSON: {error}"))
@@ -130,6 +134,27 @@ fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Source, ModuleEr
     Ok(Source::Agreed(genesis, first.1.clone()))
 }
 
+/// Fails if `merged` differs from what any node has agreed on, and nothing but the absence of `data`
+/// says that the chain has not started. `nodes` are the results of `state: own`.
+pub(super) fn require_consent(
+    args: &Args,
+    host: &mut Host,
+    nodes: &[Value],
+    merged: &Json,
+) -> Result<(), ModuleError> {
+    let Some(data) = args.data.as_ref().filter(|_| !args.replace) else { return Ok(()) };
+    let own = own::merged_text(args, host)?;
+    let others = nodes.iter().filter_map(|node| node.get(MERGED)?.as_str());
+    let differs = |text: &str| numbers::parse(text.as_bytes()).is_ok_and(|old| old != *merged);
+    if !own.as_deref().into_iter().chain(others).any(differs) {
+        return Ok(());
+    }
+    let data = data.display();
+    Err(Failure::new(format!("the agreed genesis would change, because no node has {data}"))
+        .hint(format!("if the chain has started, correct `data`; {REPLACE_HINT}"))
+        .into())
+}
+
 /// Reports that `merged` ends this node's chain, or may end it if the task does not name its data.
 pub(super) fn announce_new_genesis(
     args: &Args,
@@ -141,10 +166,13 @@ pub(super) fn announce_new_genesis(
         return Ok(());
     }
     let path = args.path.display().to_string();
-    if has_data(args, host)? {
+    let replaces_agreed = args.founders.is_some()
+        && founders::held_text(args, host)?
+            .is_some_and(|text| !numbers::parse(text.as_bytes()).is_ok_and(|old| old == *merged));
+    if replaces_agreed || has_data(args, host)? {
         let change = Change::new(Action::Update, "genesis", path);
         host.record_change(change.field(RECREATED_FIELD, false, true));
-    } else if args.data.is_none() && own::is_merged(args, host, &file)? {
+    } else if args.data.is_none() && args.founders.is_none() && own::is_merged(args, host, &file)? {
         host.warn(format!(
             "a new genesis in {path} starts a new chain; to keep a chain that has started, set `data`"
         ));
@@ -231,6 +259,20 @@ mod tests {
         let (_, changes) = harness.assert_converges(&MODULE, replace);
         assert_eq!(changes.iter().find_map(Destruction::of_change), Some(Destruction::Replacement));
         assert!(harness.read("a").unwrap().contains("\"c\""));
+    }
+
+    #[test]
+    fn a_wrong_data_path_stops_every_node() {
+        let (mut harness, genesis) = started_chain();
+        for node in ["a", "b"] {
+            std::fs::remove_file(harness.path(&format!("{node}.db"))).unwrap();
+        }
+        let parts = json!({"parts": parts(&mut harness, "a b c")});
+        for node in ["a", "c"] {
+            let message = harness.expect_failure(&MODULE, arguments(node, &parts));
+            assert!(message.contains("the agreed genesis would change"), "{message}");
+        }
+        assert_eq!(harness.read("a"), genesis);
     }
 
     #[test]

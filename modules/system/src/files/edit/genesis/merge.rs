@@ -51,10 +51,18 @@ pub(super) fn merge_parts(args: &Args, parts: &[Json]) -> Result<Merged, ModuleE
         ranked.iter().zip(ranked.iter().skip(1))
     {
         if !is_empty && first_keys == second_keys {
-            warnings.push(format!(
-                "parts {} and {} of `parts` have the same items, so one of them adds nothing. Do two nodes share a key?",
-                first.number, second.number
-            ));
+            let nodes = match &args.founders {
+                Some(group) => format!("hosts {} and {} of `{group}`", first.number, second.number),
+                None => format!("parts {} and {} of `parts`", first.number, second.number),
+            };
+            let message = format!("{nodes} have the same items, so one of them adds nothing");
+            // Only in the oldest form can the next merge correct this.
+            if args.data.is_some() || args.founders.is_some() {
+                return Err(Failure::new(message)
+                    .hint("two nodes with one key sign conflicting votes: generate a new key on one of them")
+                    .into());
+            }
+            warnings.push(format!("{message}. Do two nodes share a key?"));
         }
     }
     let parts: Vec<Part<'_>> = ranked.into_iter().map(|(_, part)| part).collect();

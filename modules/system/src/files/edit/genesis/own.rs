@@ -45,7 +45,7 @@ fn record_path(args: &Args) -> PathBuf {
     with_suffix(&copy_path(args), ".merged")
 }
 
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     name.into()
@@ -90,6 +90,12 @@ pub(super) fn is_merged(args: &Args, host: &mut Host, file: &[u8]) -> Result<boo
     let record = host.files().read(&record_path(args))?;
     let record = record.and_then(|text| serde_json::from_slice::<MergeRecord>(&text).ok());
     Ok(record.is_some_and(|record| record.merged == content_hash(file)))
+}
+
+/// Returns the text of the genesis file, if it is what the last merge wrote.
+pub(super) fn merged_text(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let Some(file) = host.files().read(&args.path)? else { return Ok(None) };
+    Ok(is_merged(args, host, &file)?.then(|| String::from_utf8_lossy(&file).into_owned()))
 }
 
 /// Prepares for overwriting the genesis file with `merged`: saves the node's own genesis, unless

@@ -1,5 +1,6 @@
 //! Restores the state of services, and restarts those that the runs have restarted.
 
+use crate::services::systemd::readiness::Readiness;
 use super::{RestoreResult, Restorer, bool_field};
 use crate::Command;
 use crate::records::ledger::undo::history::ResourceHistory;
@@ -82,6 +83,9 @@ impl Restorer<'_> {
         for (resource, service_history) in &history.resources {
             let result = self.start_service(resource, service_history);
             self.report_result(&resource.label(), result)?;
+            if bool_field(&service_history.flags_to_restore(), "running") == Some(true) {
+                self.wait_until_ready(resource)?;
+            }
         }
         for (resource, is_reload) in history.restarts.iter().filter(|_| restarts) {
             // A service that is started or stopped by this undo needs no restart.
@@ -90,10 +94,23 @@ impl Restorer<'_> {
                 !service_history.flags_to_restore().contains_key("running")
             }) {
                 let result = self.restart_service(resource, *is_reload);
+                let has_restarted = result.is_ok();
                 self.report_result(&resource.label(), result)?;
+                if has_restarted {
+                    self.wait_until_ready(resource)?;
+                }
             }
         }
         Ok(())
+    }
+
+    /// Fails unless a unit passes the readiness check that its task has declared, if any.
+    fn wait_until_ready(&mut self, resource: &Resource) -> Result<(), ModuleError> {
+        let unit = resource.as_service().and_then(|(manager, name)| Some((scope_of(manager)?, name)));
+        let Some((scope, name)) = unit.filter(|_| self.host.is_live()) else { return Ok(()) };
+        let unit = self.host.units(scope).observe(name)?;
+        let check = Readiness::noted(self.host, scope, name, &unit);
+        check.map_or(Ok(()), |check| check.wait(self.host, scope, name))
     }
 
     /// Finds the running services that the undo restarts, and the services that are down. `others`
@@ -116,7 +133,12 @@ impl Restorer<'_> {
                         || unit.is_running()
                         || unit.enabled() == Some(true)
                         || should_run.unwrap_or(is_own);
-                    unit.exists() && is_in_use && (!unit.is_running() || unit.is_awaiting_restart())
+                    let is_unready = |check: Readiness| check.check().is_err();
+                    unit.exists()
+                        && is_in_use
+                        && (!unit.is_running()
+                            || unit.is_awaiting_restart()
+                            || Readiness::noted(self.host, scope, name, &unit).is_some_and(is_unready))
                 }
                 _ => false,
             };

@@ -1,0 +1,121 @@
+//! `genesis` with `founders`: finds the agreed genesis on any node, or else collects the founders' files.
+
+use crate::apply::context::TaskContext;
+use crate::apply::module::arguments::render_arguments;
+use crate::apply::module::request::too_early_error;
+use crate::apply::module::{inspection, run_module, unknown_arguments_result};
+use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::connection_options::{ConnectionOptions, Target};
+use crate::apply::run::progress::HostExit;
+use crate::vars::HostScope;
+use indexmap::IndexSet;
+use language::diagnostic::{Diagnostic, Kind, Result};
+use protocol::arguments::FromValue;
+use protocol::messages::Status;
+use protocol::value::{Map, Value};
+
+/// What a node has said about one of its files.
+enum Answer {
+    Text(String),
+    Nothing,
+    /// Known only after apply, for this reason.
+    Unknown(String),
+    Failed(String),
+}
+
+pub(crate) async fn genesis(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<ActionResult> {
+    args.retain(|name, _| !name.to_string().starts_with('_'));
+    let group = args.get("founders").filter(|group| **group != Value::Null);
+    let is_known = args.values().all(|value| value.first_unknown().is_none());
+    let Some(group) = group.filter(|_| is_known).map(|group| group.reveal().to_string()) else {
+        return run_module(ctx, scope, "genesis", args).await;
+    };
+    if ["parts", "part"].iter().any(|name| args.contains_key(*name))
+        || args.get("state").and_then(Value::as_str) == Some("own")
+    {
+        return Ok(ActionResult::failed("`founders` excludes `parts`, `part` and `state: own`"));
+    }
+    let founders = language::locks::read(&ctx.run.fleet.inventory).hosts_of(&group);
+    if founders.is_empty() {
+        return Ok(ActionResult::failed(format!("`founders`: the group `{group}` has no hosts")));
+    }
+    if !ctx.start().await {
+        return Err(too_early_error());
+    }
+    let mut unknown = None;
+    if !args.get("replace").is_some_and(|flag| bool::from_value(flag) == Ok(true)) {
+        let others = founders.iter().chain(&ctx.batch.instance.batch).map(String::as_str);
+        for host in IndexSet::<&str>::from_iter(std::iter::once(ctx.host).chain(others)) {
+            match ask(ctx, scope, host, "agreed").await? {
+                Answer::Text(text) => {
+                    args.insert("_agreed".into(), text.into());
+                    return run_module(ctx, scope, "genesis", args).await;
+                }
+                Answer::Unknown(cause) => unknown = Some(cause),
+                // A founder that cannot answer fails below.
+                Answer::Nothing | Answer::Failed(_) => {}
+            }
+        }
+    }
+    let mut parts = Vec::new();
+    for host in &founders {
+        match ask(ctx, scope, host, "own").await? {
+            Answer::Text(text) => parts.push(Value::from(text)),
+            Answer::Unknown(cause) => unknown = Some(cause),
+            Answer::Nothing => return Ok(missing_founder(host, "it has no genesis")),
+            Answer::Failed(reason) => return Ok(missing_founder(host, &reason)),
+        }
+    }
+    if let Some(cause) = unknown {
+        return Ok(unknown_arguments_result(ctx, scope, "genesis", &args, &cause).await);
+    }
+    args.insert("parts".into(), Value::list(parts));
+    run_module(ctx, scope, "genesis", args).await
+}
+
+fn missing_founder(host: &str, reason: &str) -> ActionResult {
+    let error = Diagnostic::input(format!("a new genesis needs every founder, and {host} gives no part"));
+    ActionResult::task_error(&error.note(reason).hint(
+        "to start a chain, run on all founders; to join one, a node that has its genesis must be reachable",
+    ))
+}
+
+/// Asks a node for its `agreed` or `own` genesis. The task's paths may differ there.
+async fn ask(ctx: &TaskContext<'_>, scope: &HostScope, host: &str, which: &str) -> Result<Answer> {
+    if ctx.run.progress.exit_reason(host) == Some(HostExit::Unreachable) {
+        return Ok(Answer::Failed("it is unreachable".into()));
+    }
+    let scope = match &scope.context {
+        _ if host == ctx.host => scope.clone(),
+        Some(context) => scope.for_other_host(host).in_context(context.clone()).with_pending(None),
+        None => scope.for_other_host(host).with_pending(None),
+    };
+    let mut args = match render_arguments(ctx, &scope) {
+        Ok(args) => args,
+        Err(error) => return Ok(Answer::Failed(error.summary)),
+    };
+    if let Some(cause) = args.values().find_map(Value::first_unknown) {
+        return Ok(Answer::Unknown(cause.to_owned()));
+    }
+    args.insert("_survey".into(), which.into());
+    let options = ConnectionOptions::new(ctx.run, &scope, &scope, ctx.inherited);
+    let target =
+        Target { connection: options.connection()?, user: options.become_user()?, delegate: None };
+    let unknown = || Answer::Unknown("the founders' files".to_owned());
+    Ok(match inspection::ask(ctx, &target, "genesis", args).await {
+        Err(error) if error.kind == Kind::NoUser && !ctx.run.mode.is_apply() => unknown(),
+        Err(error) => Answer::Failed(error.summary),
+        Ok(response) => match response.status {
+            Status::Failed(failure) => Answer::Failed(failure.message),
+            Status::Unknown(_) => unknown(),
+            _ => match response.returns.get("text").and_then(Value::as_str) {
+                Some(text) => Answer::Text(text.to_owned()),
+                None => Answer::Nothing,
+            },
+        },
+    })
+}
