@@ -76,6 +76,16 @@ impl Files {
         document
     }
 
+    /// Runs `read`, and then forgets the file at `path` unless it was cached before.
+    pub(super) fn without_caching<T>(&self, path: &Path, read: impl FnOnce() -> T) -> T {
+        let was_cached = self.state().documents.contains_key(path);
+        let result = read();
+        if !was_cached {
+            self.state().documents.remove(path);
+        }
+        result
+    }
+
     /// Parses `text` and caches it as the content of `path`, without touching the disk.
     pub(super) fn insert_text(&self, path: &Path, text: &str) -> Result<()> {
         let document = self.parse_document(path, text.as_bytes().to_vec());

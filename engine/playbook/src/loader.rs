@@ -90,6 +90,13 @@ impl Loader {
         role::read_task_file(&self.files, path, Owner::Handler)
     }
 
+    /// Like `load_tasks`, for a look ahead. A task may rewrite the file before the run includes it, so
+    /// it is not cached.
+    #[doc(hidden)]
+    pub fn preview_tasks(&self, path: &Path) -> Result<Vec<Item>> {
+        self.files.without_caching(path, || self.load_tasks(path))
+    }
+
     /// Returns a file's YAML document, or `None` if the file is empty.
     ///
     /// # Errors

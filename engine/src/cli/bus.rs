@@ -9,7 +9,8 @@ use language::diagnostic::EXIT_DONE;
 use std::path::PathBuf;
 use terminal::output::{eprint, print};
 use transport::bus::{
-    BusAddress, BusDirectory, ServedHosts, WorkerOptions, permissions, serve, validate_name,
+    BusAddress, BusDirectory, ServedHosts, WorkerOptions, permissions, serve, trust_as_worker,
+    validate_name,
 };
 
 /// Run a worker that connects to hosts on behalf of controllers.
@@ -21,8 +22,8 @@ use transport::bus::{
 pub(super) struct Worker {
     #[command(flatten)]
     options: BusOptions,
-    /// Serve hosts whose `engine_site` variable has this value [default: hosts without a site]
-    #[arg(long, value_name = "SITE")]
+    /// Has no effect: each controller assigns sites, with `engine bus trust`
+    #[arg(long, value_name = "SITE", hide = true)]
     site: Option<String>,
 }
 
@@ -62,6 +63,29 @@ enum BusCommand {
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
     },
+    /// Let a machine in this controller's `workers` file act as a worker. It is then sent its hosts'
+    /// tasks and passwords
+    Trust {
+        /// The machine's name in that file
+        name: String,
+        /// Send it the hosts whose `engine_site` has this value (repeatable) [default: hosts without a site]
+        #[arg(long = "site", value_name = "SITE")]
+        sites: Vec<String>,
+        /// Directory containing that file [default: ~/.config/engine/bus]
+        #[arg(long = "bus-folder", value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
+        folder: Option<PathBuf>,
+    },
+    /// Check that an outbound-only host answers this controller
+    Ping {
+        /// The host's name in the `workers` file
+        name: String,
+        /// NATS server URL
+        #[arg(long = "bus", value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
+        servers: String,
+        /// Directory containing this controller's keys [default: ~/.config/engine/bus]
+        #[arg(long = "bus-folder", value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
+        folder: Option<PathBuf>,
+    },
     /// Print the permissions that controllers and workers need, as NATS server configuration
     Permissions,
 }
@@ -97,11 +121,29 @@ impl Bus {
                 let name = name.unwrap_or_else(local_hostname);
                 print(&format!("{} {key}\n", validate_name(&name).map_err(|error| vec![*error])?));
                 eprint(
-                    "If this machine is a worker, add this line to the `workers` file on each controller. If it is a controller, add it to the `controllers` file on each worker.\n",
+                    "If this machine is a worker, add this line to the `workers` file on each controller, and run `engine bus trust NAME` there. If it is a controller, add it to the `controllers` file on each worker.\n",
                 );
                 let [workers, controllers] = ["workers", "controllers"]
                     .map(|file| directory.file(file).display().to_string());
                 eprint(&format!("On this machine, these files are {workers} and {controllers}.\n"));
+            }
+            BusCommand::Trust { name, sites, folder } => {
+                trust_as_worker(&BusDirectory::new(folder), &name, &sites)
+                    .map_err(|error| vec![*error])?;
+                let hosts = if sites.is_empty() {
+                    "hosts without a site".to_owned()
+                } else {
+                    sites.join(", ")
+                };
+                print(&format!("{name} is now a worker for {hosts}\n"));
+            }
+            BusCommand::Ping { name, servers, folder } => {
+                let bus = transport::bus::Bus::new(BusAddress {
+                    servers,
+                    folder: BusDirectory::new(folder),
+                });
+                runtime()?.block_on(bus.ping(&name)).map_err(|error| vec![*error])?;
+                print(&format!("{name} answers\n"));
             }
             BusCommand::Permissions => print(permissions()),
         }

@@ -481,7 +481,8 @@ fn nothing_is_stored_about_the_parts_of_hidden_content() {
         let task = format!(
             "{{copy: {{dest: out, content: 'pin=12 {{{{ probe.rc }}}}', mode: '{mode}'}}{keyword}}}"
         );
-        let project = Project::with_tasks(&format!("{PROBE}\n    - command: sh build\n    - {task}"));
+        let project =
+            Project::with_tasks(&format!("{PROBE}\n    - command: sh build\n    - {task}"));
         project.run(0, "plan --out plan.json");
         assert_eq!(read(&project, "plan.json").contains("\"outline\""), is_stored, "{task}");
     }

@@ -91,7 +91,7 @@ fn mask_times(output: &str) -> String {
 fn reviewed_plan_is_applied_once() {
     let site = Site::new();
     let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
-    assert!(planned.ends_with("\nSaved: `engine apply plan.json` does no more than this."));
+    assert!(planned.ends_with("\nSaved: `engine apply plan.json` does exactly this."), "{planned}");
     let (planned, _) = planned.split_once("\nSaved: ").unwrap();
     assert_eq!(
         site.engine(&["show", "plan.json"]),

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 
 const SEEDS: u64 = 40;
 const VERSIONS: usize = 5;
-const PRUNE: &str = "apply --yes site.yaml --prune --prune-max 999";
+const PRUNE: &str = "apply --yes site.yaml --prune --prune-max 999 --prune-only *\t*";
 
 /// Existing files that tasks edit. Their lines must survive.
 const EDITED: [(&str, &str); 4] = [

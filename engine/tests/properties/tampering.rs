@@ -86,7 +86,8 @@ fn planned_project(seed: u64) -> Project {
     for number in 0..TASKS {
         project.write(&format!("host/c{number}"), ["conditional\n", "other\n"][number % 2]);
     }
-    project.write("plan.txt", project.run(0, "plan -i hosts --out plan.json"));
+    project.run(0, "plan -i hosts --out plan.json");
+    project.write("plan.txt", project.run(0, "show -v plan.json"));
     project
 }
 

@@ -1,77 +1,59 @@
-//! `genesis` with `founders` merges once, and then only copies.
+//! Drift, undo and destroy of the files that `genesis` writes.
 
+use super::orphans::site;
 use crate::support::project::Project;
 
-const SITE: &str = r#"
-- hosts: chain
-  gather_facts: false
-  vars:
-    file: "{{ playbook_dir }}/{{ inventory_hostname }}.json"
-  tasks:
-    - shell:
-        cmd: >-
-          echo '{"validators": [{"key": "{{ key | default(inventory_hostname) }}"}]}' >{{ file }}
-        creates: "{{ file }}"
-    - genesis: {path: "{{ file }}", founders: chain, key: key, replace: "{{ replace | default(false) }}"}
-"#;
+const APPLY: &str = "apply --yes -i hosts site.yaml";
+const GENERATED: &str = r#"{"validators": ["mine"]}"#;
+const WITH_DATA: &str = "
+  - {genesis: {path: @/g, data: @/blocks, state: own}, register: part}
+  - genesis: {path: @/g, data: @/blocks, parts: ['{{ part }}'], set: {chain_id: x}}";
+const WITHOUT_DATA: &str = "
+  - {genesis: {path: @/g, state: own}, register: part}
+  - genesis: {path: @/g, parts: ['{{ part.own }}'], set: {chain_id: x}}";
 
-fn set_hosts(project: &Project, hosts: &[&str]) {
-    project.write("hosts", format!("[chain]\n{}\n[chain:vars]\nansible_connection=local\n", hosts.join("\n")));
-}
-
-/// Applies a saved plan, and returns its text.
-fn deploy(project: &Project, options: &str) -> String {
-    let plan = project.run(0, &format!("plan -i hosts --out plan.json{options}"));
-    project.run(0, "apply --yes plan.json");
-    plan
-}
-
-fn validators(project: &Project, host: &str) -> String {
-    let genesis: serde_json::Value =
-        serde_json::from_str(&project.lines(&format!("{host}.json")).concat()).unwrap();
-    let items = genesis["validators"].as_array().unwrap();
-    items.iter().map(|item| item["key"].as_str().unwrap()).collect()
+fn merged(tasks: &str) -> Project {
+    let new_file = "\n  - genesis: {path: @/new, parts: [{validators: [a]}]}";
+    let project = site(&format!("{tasks}{new_file}"));
+    project.write("out/g", GENERATED);
+    project.run(0, APPLY);
+    project
 }
 
 #[test]
-fn an_agreed_genesis_changes_only_with_replace() {
-    let project = Project::new(&[("site.yaml", SITE)]);
-    set_hosts(&project, &["b", "a"]);
-    deploy(&project, "");
-    assert_eq!(["a", "b"].map(|host| validators(&project, host)), ["ab", "ab"]);
-    project.run(0, "plan -i hosts --detailed-exitcode");
+fn destroy_and_undo_remove_only_what_the_module_created() {
+    for tasks in [WITH_DATA, WITHOUT_DATA] {
+        for command in ["destroy", "undo"] {
+            let project = merged(tasks);
+            project.run(0, APPLY);
+            let existing = || {
+                ["g", "g.own", "g.own.merged", "new"]
+                    .map(|it| project.path("out").join(it).exists())
+            };
+            assert_eq!(existing(), [true; 4]);
+            let output = project.run(0, &format!("{command} --yes -i hosts site.yaml"));
+            assert_eq!(existing(), [true, false, false, false], "{tasks}\n{output}");
+            assert_eq!(project.lines("out/g") == [GENERATED], command == "undo");
+        }
+    }
+}
+
+#[test]
+fn an_edit_to_the_genesis_of_a_started_node_is_drift() {
+    let project = merged(WITH_DATA);
+    project.write("out/blocks", "1");
     project.run(0, "drift -i hosts");
-
-    set_hosts(&project, &["c", "b", "a"]);
-    let plan = deploy(&project, "");
-    assert!(plan.contains("no changes: b, a"), "{plan}");
-    assert_eq!(["a", "c"].map(|host| validators(&project, host)), ["ab", "ab"]);
-
-    // One holder is enough, even outside the run, and even if every file was edited.
-    for name in ["a.json", "a.json.agreed", "a.json.own", "a.json.own.merged"] {
-        std::fs::remove_file(project.path(name)).unwrap();
-    }
-    ["b.json", "c.json"].iter().for_each(|name| project.write(name, r#"{"validators": []}"#));
-    deploy(&project, " --limit a");
-    assert_eq!(validators(&project, "a"), "ab");
-    deploy(&project, "");
-    assert_eq!(validators(&project, "b"), "ab");
-
-    let plan = deploy(&project, " -e replace=true");
-    assert!(plan.contains("replaces genesis"), "{plan}");
-    assert_eq!(["a", "b", "c"].map(|host| validators(&project, host)), ["abc"; 3]);
+    project.write("out/g", project.lines("out/g").concat().replace("mine", "other"));
+    let output = project.run(2, "drift -i hosts");
+    assert!(output.contains("out/g "), "{output}");
 }
 
 #[test]
-fn a_first_merge_needs_every_founder_with_its_own_key() {
-    for (hosts, options, expected) in [
-        (["a key=one", "b key=one"], "", "have the same items"),
-        (["a", "b"], " --limit a", "needs every founder, and b"),
-    ] {
-        let project = Project::new(&[("site.yaml", SITE)]);
-        set_hosts(&project, &hosts);
-        let output = project.run(3, &format!("apply --yes -i hosts{options}"));
-        assert!(output.contains(expected), "{output}");
-        assert!(!project.path("a.json.agreed").exists());
-    }
+fn undo_keeps_the_genesis_that_a_node_has_started_with() {
+    let project = merged(WITH_DATA);
+    let agreed = project.lines("out/g");
+    project.write("out/blocks/1", "");
+    let output = project.run(2, "undo --yes -i hosts site.yaml");
+    assert_eq!(project.lines("out/g"), agreed, "{output}");
+    assert!(!project.path("out/g.own").exists(), "{output}");
 }

@@ -8,7 +8,7 @@ mod destroy;
 mod drift;
 mod generated;
 mod genesis;
-mod genesis;
+mod genesis_founders;
 mod host_state;
 mod interruptions;
 mod last_result;

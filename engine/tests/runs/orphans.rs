@@ -197,7 +197,7 @@ fn a_secret_key_is_removed_beside_another() {
 }
 
 #[test]
-fn what_cannot_be_removed_is_named_once() {
+fn what_cannot_be_removed_is_named_until_it_is_settled() {
     let tasks = "\n  - lineinfile: {path: @/theirs, regexp: ^old, line: new}\n  - replace: {path: @/theirs, regexp: ^new$, replace: \"new\\nmore\"}";
     let (project, output) =
         apply_then_prune(tasks, "true", "\n  - lineinfile: {path: @/theirs, line: other}");
@@ -207,6 +207,8 @@ fn what_cannot_be_removed_is_named_once() {
         "{output}"
     );
     assert_eq!(project.lines("out/theirs"), ["new", "more", "other"]);
+    project.run(2, PRUNE);
+    project.run(0, "project settle --yes -i hosts --project shop --resource line\t* --keep");
     assert!(!project.run(0, PRUNE).contains("no longer declared"));
 }
 

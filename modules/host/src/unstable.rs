@@ -29,6 +29,7 @@ pub use crate::records::ledger::model::MIN_TREE_FILES;
 pub use crate::records::ledger::model::RunChanges;
 pub use crate::records::ledger::model::RunOutcome;
 pub use crate::records::ledger::model::Verdict;
+pub use crate::records::ledger::orphan::Tree;
 pub use crate::records::ledger::precondition::Precondition;
 pub use crate::records::ledger::queries::ledger_query;
 pub use crate::records::ledger::report::covers_orphan;
@@ -41,15 +42,14 @@ pub use crate::records::ledger::source::{InventoryId, Stage, TaskSource};
 pub use crate::records::ledger::storage::task_owners;
 pub use crate::records::ledger::summary::{DeploymentSummary, PartSummary};
 pub use crate::records::ledger::tracker::tracked_task;
-pub use crate::records::ledger::trees::Tree;
 pub use crate::records::ledger::undo::capture::{
     begin_undo_recording, end_undo_recording, record_task_context,
 };
 pub use crate::records::ledger::undo::holds::{Assessment, Holds};
 pub use crate::records::ledger::undo::messages::{StepContext, encode_undo_recording};
 pub use crate::records::ledger::undo::rollout::{Rollout, ServiceHealth, ServiceId, Wave};
-pub use crate::services::systemd::readiness::{Probe, Readiness};
 pub use crate::services::systemd::inputs::UnitInputs;
+pub use crate::services::systemd::readiness::{Probe, Readiness};
 pub use crate::state_files::failed_attempts::{Attempt, AttemptKey};
 pub use crate::system::mount_options::warn_about_undeclared_restrictions;
 

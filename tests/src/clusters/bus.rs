@@ -222,7 +222,27 @@ impl Bus {
     }
 
     /// Starts a worker, or a host that connects outbound, and waits until it is ready.
+    /// Every controller that lists a worker's key trusts it with the site in `args`.
     pub fn start_worker(&self, name: &str, args: &[&str]) -> RunningProcess {
+        if args[0] == "worker" {
+            let lists_it = |home: &PathBuf| {
+                let text = std::fs::read_to_string(home.join(".config/engine/bus/workers"));
+                text.is_ok_and(|text| text.lines().any(|line| line.split(' ').next() == Some(name)))
+            };
+            let site: Vec<&str> =
+                args.iter().skip_while(|arg| **arg != "--site").take(2).copied().collect();
+            let homes = self.directory.path().read_dir().unwrap().map(|it| it.unwrap().path());
+            for home in homes.filter(lists_it) {
+                let folder = home.join(".config/engine/bus").display().to_string();
+                let trust = [&["bus", "trust", name, "--bus-folder", &folder], &site[..]].concat();
+                Program::engine(trust, &home, &home).run().expect_exit(0);
+            }
+        }
+        self.start_untrusted(name, args)
+    }
+
+    /// Like `start_worker`, but leaves the controllers' files alone.
+    pub fn start_untrusted(&self, name: &str, args: &[&str]) -> RunningProcess {
         let running = self.spawn_engine(name, ".", &[args, &["--name", name]].concat());
         poll_until(|| self.output(name).contains("waits for controllers").then_some(()))
             .expect("a worker");

@@ -21,27 +21,33 @@ struct Network(System);
 impl Network {
     /// Puts the node program and the releases on a host.
     fn publish(&self, index: usize) {
-        let program = std::env::var_os("ENGINE_TENDERMINT").map_or(binary_path("loom"), PathBuf::from);
+        let program =
+            std::env::var_os("ENGINE_TENDERMINT").map_or(binary_path("loom"), PathBuf::from);
         let root = self.0.hosts.root(index);
         std::fs::copy(program, root.join("usr/bin/node-program")).unwrap();
         for release in 1..=4 {
-            std::fs::write(root.join(format!("srv/cometbft-{release}")), release_text(release)).unwrap();
+            std::fs::write(root.join(format!("srv/cometbft-{release}")), release_text(release))
+                .unwrap();
         }
     }
 
     fn write_inventory(&self, count: usize, release: u8, lost_host_variables: &str) {
         let digest = self.0.hosts.sh(0, &format!("sha256sum /srv/cometbft-{release} | cut -c -64"));
         let head = self.0.sample_inventory_head().replace("    ansible_user: admin\n", "")
-            + &format!("    cometbft_url: file:///srv/cometbft-{release}\n    cometbft_checksum: sha256:{digest}")
+            + &format!(
+                "    cometbft_url: file:///srv/cometbft-{release}\n    cometbft_checksum: sha256:{digest}"
+            )
             + "    cometbft_disk: tmpfs\n    cometbft_fstype: tmpfs\n";
-        let own = |index| if index == LOST { lost_host_variables.to_owned() } else { String::new() };
+        let own =
+            |index| if index == LOST { lost_host_variables.to_owned() } else { String::new() };
         self.0.write_inventory(&head, count, own);
     }
 
     /// Saves a plan and applies it. Returns the plan.
     #[track_caller]
     fn deploy(&self, options: &[&str], code: i32) -> Run {
-        let plan = self.0.engine(&["plan", "--out", "plan.json"], "site.yaml", options).expect_exit(code);
+        let plan =
+            self.0.engine(&["plan", "--out", "plan.json"], "site.yaml", options).expect_exit(code);
         let checkout = &self.0.checkout;
         Program::engine(["apply", "--yes", "plan.json"], &checkout.home(), &checkout.root())
             .run()
@@ -68,7 +74,11 @@ impl Network {
             assert_eq!(sh("tail -n 1 /usr/local/bin/cometbft"), format!("# {release}\n"), "{step}");
             let is_higher = || self.height(index).filter(|height| *height > highest + 1);
             let height = poll_for(Duration::from_secs(180), is_higher);
-            assert!(height.is_some(), "{step}: {index}\n{}", sh("journalctl -u cometbft -n 30 -o cat"));
+            assert!(
+                height.is_some(),
+                "{step}: {index}\n{}",
+                sh("journalctl -u cometbft -n 30 -o cat")
+            );
         }
     }
 }

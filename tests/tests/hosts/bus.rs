@@ -81,18 +81,71 @@ fn stderr_is_complete_although_the_exit_code_arrives_first() {
 
 #[test]
 #[ignore = "needs a NATS server from PyPI"]
-fn offline_hosts_share_one_search() {
+fn offline_hosts_do_not_stop_the_others() {
     let bus = Bus::new();
     let names: Vec<String> = (0..10).map(|number| format!("edge-{number}")).collect();
     bus.trust(&names.iter().map(String::as_str).collect::<Vec<_>>());
     let _online = bus.start_worker("edge-9", &["agent"]);
-    let traffic = bus.tap();
     let inventory = "all:\n  hosts:\n    edge-[0:9]: {ansible_connection: bus}\n";
     let run = bus.apply(inventory, "    - raw: 'true'\n", &[]).expect_exit(4);
     assert!(run.err.contains("1 changed, 9 unreachable"), "{}", run.err);
-    let queries =
-        String::from_utf8_lossy(&traffic.lock().unwrap()).matches("MSG engine.workers ").count();
-    assert!((2..9).contains(&queries), "{queries} queries");
+}
+
+#[test]
+#[ignore = "needs a NATS server from PyPI"]
+fn a_key_does_only_what_the_controller_allows() {
+    let bus = Bus::with_permissions(&["edge"]);
+    bus.trust(&["edge"]);
+    let file = bus.path("desk/.config/engine/bus/workers");
+    let key = std::fs::read_to_string(&file).unwrap();
+    let _edge = bus.start_untrusted("edge", &["worker", "--site", "prod"]);
+    // Nothing listens on this port, so a worker that is sent the host reports a refused connection.
+    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    for (role, site, is_sent) in [
+        ("", "", false),
+        ("", "prod", false),
+        ("host", "prod", false),
+        ("worker", "prod", false),
+        ("worker test", "prod", false),
+        ("worker test", "", false),
+        ("worker", "", true),
+        ("worker test prod", "prod", true),
+    ] {
+        std::fs::write(&file, format!("{} {role}\n", key.trim())).unwrap();
+        let site = if site.is_empty() { String::new() } else { format!(", engine_site: {site}") };
+        let inventory = format!(
+            "all:\n  hosts:\n    db: {{ansible_host: 127.0.0.1, ansible_port: {port}{site}}}\n"
+        );
+        let output = combined_output(&bus.apply(&inventory, "    - ping:\n", &[]).expect_exit(4));
+        assert_eq!(output.contains("worker `edge`"), is_sent, "{role}{site}: {output}");
+        assert_eq!(output.contains("engine bus trust NAME"), !is_sent, "{role}{site}: {output}");
+    }
+}
+
+#[test]
+#[ignore = "needs a NATS server from PyPI"]
+fn the_printed_permissions_keep_a_host_from_anothers_traffic() {
+    use std::io::{BufRead, Write};
+    let bus = Bus::with_permissions(&["edge", "other"]);
+    for (command, is_allowed) in [
+        ("SUB engine.worker.edge 1", true),
+        ("SUB engine.tunnel.edge.in 1", true),
+        ("SUB engine.worker.other 1", false),
+        ("SUB engine.tunnel.other.in 1", false),
+        ("SUB engine.tunnel.*.in 1", false),
+        ("SUB engine.tunnel.*.out 1", false),
+        ("SUB _INBOX.> 1", false),
+        ("PUB engine.worker.other 0\r\n", false),
+        ("PUB engine.tunnel.other.in 0\r\n", false),
+    ] {
+        let mut stream =
+            std::net::TcpStream::connect(bus.url().trim_start_matches("nats://")).unwrap();
+        let login = r#"{"user": "edge", "pass": "CHANGE-ME", "verbose": false}"#;
+        write!(stream, "CONNECT {login}\r\n{command}\r\nPING\r\n").unwrap();
+        let mut lines = std::io::BufReader::new(stream).lines().map(Result::unwrap);
+        let answer = lines.find(|line| line == "PONG" || line.starts_with("-ERR")).unwrap();
+        assert_eq!(answer == "PONG", is_allowed, "{command}: {answer}");
+    }
 }
 
 #[test]

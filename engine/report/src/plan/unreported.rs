@@ -1,13 +1,13 @@
 //! Lists what a plan's tasks do without reporting a change, the skipped tasks that may run, and the
 //! possible removals.
 
-use protocol::model::kind::Kind;
-use host::processes::effects::is_read_only_line;
 use super::outline::format_machines;
 use super::text::{Style, format_hosts};
+use host::processes::effects::is_read_only_line;
 use indexmap::IndexSet;
 use plan::Plan;
 use plan::unreported::Unreported;
+use protocol::model::kind::Kind;
 use std::fmt::Write;
 use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;

@@ -239,15 +239,16 @@ impl Dependencies {
         });
         let reads = self.resolve_external_reads(identifiers);
         // Arguments in a template or in free form may name `founders` too.
-        let may_ask_founders =
-            step.module() == "genesis" && action.args.iter().all(|(name, _)| name != "parts" && name != "state");
+        let may_ask_founders = step.module() == "genesis"
+            && action.args.iter().all(|(name, _)| name != "parts" && name != "state");
         ExternalReads {
-            others: reads.others || may_ask_founders || action.args.iter().any(|(name, _)| name == "founders"),
+            others: reads.others
+                || may_ask_founders
+                || action.args.iter().any(|(name, _)| name == "founders"),
             files: reads.files
                 || lookup_may_read_files
                 || modules::registry::traits(step.module()).reads_controller_files
                 || controller_actions::has_trait(step.module(), Trait::ReadsControllerFiles),
-            ..reads
         }
     }
 

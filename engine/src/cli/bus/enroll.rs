@@ -75,12 +75,27 @@ impl Enroll {
             write::write_private(&login_file, login.as_bytes())
                 .map_err(|e| system_error("cannot write the message bus credentials", e))?;
         }
+        // The hosts' login is the controller's too, unless it has one of its own.
+        let has_own_login = ["login", "nkey", "credentials", "client.pem"]
+            .iter()
+            .any(|name| directory.file(name).exists());
+        let own_url = self.connection.bus.as_ref().unwrap_or(if has_own_login {
+            &servers
+        } else {
+            &self.servers
+        });
+        let url_file = temp_dir.path().join("url");
+        write::write_private(&url_file, own_url.as_bytes())
+            .map_err(|e| system_error("cannot write the message bus credentials", e))?;
         let variables = json!({
+            "controller_folder": std::path::absolute(directory.path()).unwrap_or_else(|_| directory.path().into()),
+            "controller_program": executable,
+            "url_file": url_file,
             "architecture": self.architecture.as_deref().unwrap_or(std::env::consts::ARCH),
             "controller": format!("{} {key}", local_hostname()),
             "enrolled_hosts": self.pattern,
             "login_file": login.is_some().then_some(login_file),
-            "own_program": self.program.unwrap_or(executable),
+            "own_program": self.program.as_ref().unwrap_or(&executable),
             "servers": servers,
             "workers": directory.file("workers"),
         });

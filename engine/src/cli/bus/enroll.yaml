@@ -57,9 +57,18 @@
       lineinfile:
         path: "{{ workers }}"
         regexp: "^{{ inventory_hostname | regex_escape }}\\s"
-        line: "{{ key.stdout }}"
+        # The host's answer must not be able to add a role or a line.
+        line: "{{ inventory_hostname }} {{ key.stdout | regex_findall('[A-Za-z0-9+/]{43}=') | last }} host"
         create: true
         mode: "0600"
+      delegate_to: localhost
+      become: false
+    - meta: flush_handlers
+    - name: Reach the host over the bus; until this works, keep sshd running
+      shell: >-
+        ENGINE_BUS=$(cat {{ url_file | quote }})
+        exec {{ controller_program | quote }} bus ping --bus-folder {{ controller_folder | quote }} -- {{ inventory_hostname | quote }}
+      changed_when: false
       delegate_to: localhost
       become: false
   handlers:
@@ -76,22 +85,3 @@
       listen: Reconnect
       wait_for_connection: {delay: 5, timeout: 120}
       when: over_bus
-    - name: Wait for the host to join the bus
-      listen: Reconnect
-      shell: |
-        for attempt in $(seq 20); do
-          start=$(systemctl show -p InvocationID --value engine-agent)
-          journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$start" | grep -q 'waits for controllers' && exit 0
-          sleep 0.5
-        done
-        exit 1
-      when: not over_bus
-      register: joined
-      changed_when: false
-      failed_when: false
-    # Hosts may be enrolled before the bus exists, so this does not fail the command.
-    - name: Check that the host is on the bus
-      listen: Reconnect
-      fail: {msg: "the host is not on the message bus yet, so keep sshd running; see `journalctl -u engine-agent` there"}
-      when: not over_bus and joined.rc != 0
-      ignore_errors: true

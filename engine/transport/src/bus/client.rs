@@ -108,7 +108,7 @@ authorization {
       user: controller, password: CHANGE-ME
       permissions: {
         publish: [
-          \"engine.workers\", \"engine.worker.*\", \"engine.tunnel.*.in\"
+          \"engine.worker.*\", \"engine.tunnel.*.in\"
           # Only for controllers that take over each other's runs. JetStream must be enabled.
           \"$KV.engine-runs.*\", \"$JS.API.INFO\", \"$JS.API.STREAM.INFO.KV_engine-runs\"
           \"$JS.API.STREAM.CREATE.KV_engine-runs\", \"$JS.API.DIRECT.GET.KV_engine-runs.>\"
@@ -118,10 +118,11 @@ authorization {
     }
     {
       # One for each worker and each host: NAME is its own, with %2E for each dot.
+      # Enroll each host with its own login. A login that hosts share needs * in place of their name.
       user: NAME, password: CHANGE-ME
       permissions: {
         publish: [\"_INBOX.>\", \"engine.tunnel.*.out\"]
-        subscribe: [\"engine.workers\", \"engine.worker.NAME\", \"engine.tunnel.*.in\"]
+        subscribe: [\"engine.worker.NAME\", \"engine.tunnel.NAME.in\"]
       }
     }
   ]

@@ -140,11 +140,6 @@ impl BusDirectory {
         Ok(KeyPair { private: find("private")?, public: find("public")? })
     }
 
-    /// The workers that a controller trusts.
-    pub(super) fn trusted_workers(&self) -> Result<Vec<NamedKey>> {
-        self.read_trusted_keys("workers", "`engine bus key` on a worker prints its line")
-    }
-
     /// The controllers that a worker trusts.
     pub(super) fn trusted_controllers(&self) -> Result<Vec<NamedKey>> {
         self.read_trusted_keys("controllers", "`engine bus key` on a controller prints its line")
@@ -193,6 +188,17 @@ fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
 
 /// Parses a file's `NAME KEY` lines, ignoring blank lines and comments.
 fn parse_key_lines(source: &Source, expected_format: &str) -> Result<Vec<NamedKey>> {
+    parse_lines(source, expected_format, |key, words| {
+        words.is_empty().then_some(key).ok_or("the line must have exactly two words")
+    })
+}
+
+/// Parses lines that begin with `NAME KEY`. `finish` gets the other words of each.
+pub(super) fn parse_lines<T>(
+    source: &Source,
+    expected_format: &str,
+    finish: impl Fn(NamedKey, &[&str]) -> Result<T, &'static str>,
+) -> Result<Vec<T>> {
     let mut key_lines = Vec::new();
     for (number, line) in source.text().replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
         let line = line.split('#').next().unwrap_or_default();
@@ -209,14 +215,15 @@ fn parse_key_lines(source: &Source, expected_format: &str) -> Result<Vec<NamedKe
         };
         match words[..] {
             [] => {}
-            [name, key] => {
+            [name, key, ref others @ ..] => {
                 let key = BASE64.decode(key.as_bytes()).ok().filter(|key| key.len() == 32);
                 let key = key.ok_or_else(|| {
                     invalid_line_error("a key is 44 characters long and ends with `=`")
                 })?;
-                key_lines.push(NamedKey { name: validate_name(name)?.to_owned(), key });
+                let key = NamedKey { name: validate_name(name)?.to_owned(), key };
+                key_lines.push(finish(key, others).map_err(invalid_line_error)?);
             }
-            _ => return Err(invalid_line_error("the line must have exactly two words")),
+            [_] => return Err(invalid_line_error("the line has only one word")),
         }
     }
     Ok(key_lines)
@@ -283,18 +290,21 @@ mod tests {
             utf16,
         ] {
             std::fs::write(directory.file("workers"), bytes).unwrap();
-            let names: Vec<String> =
-                directory.trusted_workers().unwrap().into_iter().map(|line| line.name).collect();
+            let names: Vec<String> = crate::bus::roles::read(&directory)
+                .unwrap()
+                .into_iter()
+                .map(|peer| peer.key.name)
+                .collect();
             assert_eq!(names, ["east-1", "west.example.org"]);
         }
         for (wrong, reported) in [
-            ("east", "two words"),
+            ("east", "one word"),
             ("\r\n\r\neast", "line 3 of"),
             ("east short", "44 characters"),
             (&format!("ea*st {key}")[..], "cannot be a name"),
         ] {
             std::fs::write(directory.file("workers"), wrong).unwrap();
-            let error = directory.trusted_workers().unwrap_err();
+            let error = crate::bus::roles::read(&directory).unwrap_err();
             assert!(format!("{} {:?}", error.summary, error.notes).contains(reported), "{error:?}");
         }
         assert!(directory.trusted_controllers().is_err());

@@ -4,15 +4,15 @@ use super::chunks::SentChunks;
 use super::keys::{KeyPair, NOISE_PATTERN, NamedKey, subject_token};
 use super::messages::{
     Features, FromWorker, Hello, HelloReply, PROTOCOL_VERSION, Stream, ToWorker, WorkerError,
-    decode, encode,
+    decode, encode, tunnel_subjects,
 };
 use super::streams::{RemoteStdin, STREAM_WINDOW_BYTES};
-use super::tunnel::Tunnel;
+use super::tunnel::{Tunnel, Uplink};
 use super::user_switch::{SessionUser, probe_script};
 use crate::{
     Channel, Connection, ConnectionKind, StartError, connection_lost_error, validate_user_name,
 };
-use async_nats::Client;
+use async_nats::RequestErrorKind;
 use futures::StreamExt;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
@@ -20,7 +20,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::io::{AsyncWriteExt, DuplexStream};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
@@ -28,6 +28,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(180);
 /// The timeout for a worker's handshake reply.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+const HANDSHAKE_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Flow-control credit is returned after this many bytes have been consumed.
 const CREDIT_BATCH_BYTES: usize = STREAM_WINDOW_BYTES / 8;
 
@@ -73,13 +74,14 @@ impl std::fmt::Debug for Route {
 
 impl WorkerLink {
     /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the
-    /// trusted key.
+    /// trusted key. Waits for up to `patience` for a worker that is not on the bus.
     pub(super) async fn open(
-        client: &Client,
+        uplink: &Uplink,
         own_key: &KeyPair,
         worker: &NamedKey,
+        patience: Duration,
     ) -> Result<Arc<WorkerLink>> {
-        let name = &worker.name;
+        let (client, name) = (&uplink.client, &worker.name);
         let unreachable_error = |why: String| {
             Box::new(
                 Diagnostic::new(Kind::Unreachable, format!("worker `{name}` cannot be used"))
@@ -104,14 +106,35 @@ impl WorkerLink {
         let length = handshake.write_message(&[], &mut noise).map_err(|e| to_error(&e))?;
         noise.truncate(length);
         // Subscribe before the handshake, so that no message is missed.
-        let inbox =
-            client.subscribe(format!("engine.tunnel.{id}.out")).await.map_err(|e| to_error(&e))?;
-        let hello = encode(&Hello { id: id.clone(), protocol: PROTOCOL_VERSION, noise }).into();
-        let hello_request = client.request(format!("engine.worker.{}", subject_token(name)), hello);
-        let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, hello_request).await;
-        let answer = answer
-            .map_err(|_| unreachable_error("it does not answer".into()))?
-            .map_err(|e| to_error(&e))?;
+        let [_, receive_subject] = tunnel_subjects(&id, None);
+        let inbox = client.subscribe(receive_subject.clone()).await.map_err(|e| to_error(&e))?;
+        let hello =
+            Hello { id: id.clone(), protocol: PROTOCOL_VERSION, noise, names_subject: true };
+        let (subject, began) = (format!("engine.worker.{}", subject_token(name)), Instant::now());
+        let answer = loop {
+            let request = client.request(subject.clone(), encode(&hello).into());
+            let answer = tokio::time::timeout(HANDSHAKE_TIMEOUT, request).await;
+            match answer
+                .map_err(|_| RequestErrorKind::TimedOut)
+                .and_then(|it| it.map_err(|e| e.kind()))
+            {
+                Ok(answer) => break answer,
+                Err(RequestErrorKind::NoResponders) if began.elapsed() < patience => {
+                    tokio::time::sleep(HANDSHAKE_RETRY_DELAY).await;
+                }
+                Err(RequestErrorKind::NoResponders) => {
+                    return Err(to_error(&format!(
+                        "it is offline, or NATS denies its login the subject {subject}"
+                    )));
+                }
+                Err(RequestErrorKind::TimedOut) => {
+                    return Err(to_error(&format!(
+                        "it does not answer, or NATS denies this controller the subject {subject}"
+                    )));
+                }
+                Err(kind) => return Err(to_error(&kind)),
+            }
+        };
         let features: Features = match decode(&answer.payload) {
             Some(HelloReply::Accepted(noise)) => {
                 let mut payload = vec![0; noise.len()];
@@ -126,10 +149,9 @@ impl WorkerLink {
             Some(HelloReply::Refused(why)) => return Err(unreachable_error(why)),
             None => return Err(unreachable_error("it uses a different protocol".into())),
         };
-        let [send_subject, receive_subject] =
-            ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
+        let [send_subject, _] = tunnel_subjects(&id, features.names_subject.then_some(name));
         let (tunnel, messages) =
-            Tunnel::open(client.clone(), handshake, inbox, send_subject, receive_subject)
+            Tunnel::open(uplink.clone(), handshake, inbox, send_subject, receive_subject)
                 .map_err(|e| to_error(&e))?;
         let link = Arc::new(WorkerLink {
             worker: name.clone(),
@@ -143,6 +165,10 @@ impl WorkerLink {
         tracing::debug!(worker = name, "the tunnel is open");
         tokio::spawn(WorkerLink::listen(Arc::downgrade(&link), messages));
         Ok(link)
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.worker
     }
 
     pub(super) fn is_alive(&self) -> bool {
@@ -344,10 +370,6 @@ impl Route {
     /// Determines how an outbound-only host runs commands as `user`. Fails as unreachable if it
     /// cannot, as an SSH login would.
     async fn session_user(&self, host: &str, user: &str) -> Result<SessionUser> {
-        // `root` is also the default, so it selects an agent that runs without privileges too.
-        if user == "root" {
-            return Ok(SessionUser::Agent);
-        }
         validate_user_name(user)?;
         let probe = self.start(host, &probe_script(user)).await?;
         let exit_code = probe.exit_code.await;

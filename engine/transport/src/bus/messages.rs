@@ -1,4 +1,4 @@
-//! The messages for discovery, the handshake and the tunnel.
+//! The messages for the handshake and the tunnel.
 
 use crate::Connection;
 use language::diagnostic::{Diagnostic, Kind};
@@ -9,21 +9,12 @@ use serde::{Deserialize, Serialize};
 /// The protocol version, exchanged before a tunnel opens. It changes with every incompatible change
 /// to the messages.
 pub(super) const PROTOCOL_VERSION: u32 = 1;
-/// The subject for worker discovery.
-pub(super) const DISCOVERY_SUBJECT: &str = "engine.workers";
 
-/// A worker's reply to any discovery query. Its key is only used if it is trusted, and the
-/// handshake proves that the worker owns it.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Announcement {
-    pub(super) name: String,
-    #[serde(with = "bytes")]
-    pub(super) key: Vec<u8>,
-    /// The site that the worker serves; `None` for hosts without a site.
-    pub(super) site: Option<String>,
-    /// True if the worker is a host that serves only itself.
-    pub(super) is_host: bool,
-    pub(super) protocol: u32,
+/// Returns the subjects on which a worker and its controller receive a tunnel's packets. With the
+/// worker's `name`, NATS can keep them from other workers; its tunnels then share the subject.
+pub(super) fn tunnel_subjects(id: &str, name: Option<&str>) -> [String; 2] {
+    let token = name.map_or_else(|| id.to_owned(), super::keys::subject_token);
+    [format!("engine.tunnel.{token}.in"), format!("engine.tunnel.{id}.out")]
 }
 
 /// A controller's request to open a tunnel.
@@ -34,6 +25,9 @@ pub(super) struct Hello {
     pub(super) protocol: u32,
     #[serde(with = "bytes")]
     pub(super) noise: Vec<u8>,
+    /// True if the worker should receive on a subject with its name. Older workers ignore this.
+    #[serde(default)]
+    pub(super) names_subject: bool,
 }
 
 /// A worker's reply to `Hello`.
@@ -50,6 +44,8 @@ pub(super) enum HelloReply {
 pub(super) struct Features {
     /// True if a host dials the bus again when it is asked for a new connection.
     pub(super) tests_new_connections: bool,
+    /// True if it has followed `Hello::names_subject`.
+    pub(super) names_subject: bool,
 }
 
 /// A chunk of a command's input. A repeated chunk is sent by number, so that its data crosses the

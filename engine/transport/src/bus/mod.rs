@@ -7,9 +7,8 @@
 //!
 //! | Subject | Publisher | Purpose |
 //! |---|---|---|
-//! | `engine.workers` | controllers | worker discovery |
 //! | `engine.worker.NAME` | controllers | opening a tunnel |
-//! | `engine.tunnel.ID.in`, `engine.tunnel.ID.out` | controllers, workers | encrypted packets |
+//! | `engine.tunnel.NAME.in`, `engine.tunnel.ID.out` | controllers, workers | encrypted packets |
 //!
 //! [`runs`] stores in JetStream what other controllers need to take over a run.
 
@@ -20,6 +19,7 @@ mod keys;
 mod link;
 mod messages;
 mod registry;
+mod roles;
 mod runs;
 mod streams;
 mod tunnel;
@@ -30,6 +30,8 @@ pub use client::{BusAddress, permissions};
 pub use credentials::split_login;
 pub use keys::validate_name;
 pub use keys::{BusDirectory, NamedKey};
+#[doc(hidden)]
+pub use roles::trust_as_worker;
 pub use worker::{ServedHosts, WorkerOptions, serve};
 
 pub(crate) use link::Route;
@@ -43,7 +45,6 @@ use async_nats::Client;
 use futures::future::BoxFuture;
 use keys::KeyPair;
 use language::diagnostic::Result;
-use link::WorkerLink;
 use registry::WorkerRegistry;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -67,8 +68,6 @@ struct BusConnection {
     client: Client,
     key: KeyPair,
     registry: WorkerRegistry,
-    /// The tunnels, by worker name.
-    links: tokio::sync::Mutex<HashMap<String, Arc<WorkerLink>>>,
 }
 
 impl Bus {
@@ -102,60 +101,38 @@ impl Bus {
                 .unwrap_or_else(PoisonError::into_inner)
                 .get(&connection.host)
                 .cloned();
-            let mut failed_workers = Vec::new();
-            loop {
-                let worker = match &connection.kind {
-                    ConnectionKind::Bus(bus_host) => {
-                        bus_connection
-                            .registry
-                            .find_enrolled_host(
-                                &bus_connection.client,
-                                bus_host.name_on_bus(),
-                                &connection.host,
-                            )
-                            .await?
-                    }
-                    _ => {
-                        bus_connection
-                            .registry
-                            .assign_worker(
-                                &bus_connection.client,
-                                &connection.host,
-                                site.as_deref(),
-                                &failed_workers,
-                            )
-                            .await?
-                    }
-                };
-                match bus_connection.link(&worker).await {
-                    Ok(link) => return link.connect(connection).await.map(Transport::Bus),
-                    // The worker may have died since discovery, so try another if possible.
-                    Err(error)
-                        if failed_workers.contains(&worker.name)
-                            || matches!(connection.kind, ConnectionKind::Bus(_)) =>
-                    {
-                        return Err(error);
-                    }
-                    Err(_) => failed_workers.push(worker.name),
+            let registry = &bus_connection.registry;
+            let link = match &connection.kind {
+                ConnectionKind::Bus(bus_host) => {
+                    registry.enrolled_host(bus_host.name_on_bus(), &connection.host).await?
                 }
-            }
+                _ => registry.assign_worker(&connection.host, site.as_deref()).await?,
+            };
+            link.connect(connection).await.map(Transport::Bus)
+        })
+    }
+
+    /// Checks that an outbound-only host answers a handshake.
+    ///
+    /// # Errors
+    /// The bus or the host cannot be reached, or either side does not trust the other.
+    #[doc(hidden)]
+    pub fn ping<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let link = self.bus_connection().await?.registry.enrolled_host(name, name).await;
+            self.disconnect().await;
+            link.map(drop)
         })
     }
 
     /// Notifies all workers that the controller is done.
     pub async fn disconnect(&self) {
         let Some(bus_connection) = self.bus_connection.lock().await.take() else { return };
-        let links: Vec<(String, Arc<WorkerLink>)> =
-            bus_connection.links.lock().await.drain().collect();
-        let lost_workers = links
-            .iter()
-            .filter(|(name, link)| !link.is_alive() && bus_connection.registry.has_served(name))
-            .map(|(name, _)| name.clone());
+        let lost_workers = bus_connection.registry.close().await;
         self.disconnected_workers
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .extend(lost_workers);
-        futures::future::join_all(links.iter().map(|(_, link)| link.close())).await;
         // Buffered messages would be lost when this process exits.
         let _ = bus_connection.client.flush().await;
     }
@@ -180,21 +157,10 @@ impl Bus {
     async fn connect(&self) -> Result<BusConnection> {
         let directory = &self.address.folder;
         let key = directory.read_key_pair()?;
-        let registry = WorkerRegistry::new(directory.trusted_workers()?, directory.clone());
+        let peers = roles::read(directory)?;
         let client = self.address.connect("engine").await?;
-        Ok(BusConnection { client, key, registry, links: tokio::sync::Mutex::default() })
-    }
-}
-
-impl BusConnection {
-    /// Returns the tunnel to a worker, opening one if necessary.
-    async fn link(&self, worker: &NamedKey) -> Result<Arc<WorkerLink>> {
-        let mut links = self.links.lock().await;
-        if let Some(link) = links.get(&worker.name).filter(|link| link.is_alive()) {
-            return Ok(link.clone());
-        }
-        let link = WorkerLink::open(&self.client, &self.key, worker).await?;
-        links.insert(worker.name.clone(), link.clone());
-        Ok(link)
+        let uplink = tunnel::Uplink::new(client.clone());
+        let registry = WorkerRegistry::new(uplink, key.clone(), peers, directory.clone());
+        Ok(BusConnection { client, key, registry })
     }
 }

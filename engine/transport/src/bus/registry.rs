@@ -1,208 +1,162 @@
-//! Discovers workers and assigns hosts to them.
+//! Finds the worker or outbound-only host that a connection goes through, and keeps the tunnels to them.
+//! A handshake shows who is online.
 
-use super::keys::{BusDirectory, NamedKey};
-use super::messages::{Announcement, DISCOVERY_SUBJECT, PROTOCOL_VERSION, decode};
-use async_nats::Client;
-use futures::StreamExt;
+use super::keys::{BusDirectory, KeyPair};
+use super::link::WorkerLink;
+use super::roles::{Peer, Role};
+use super::tunnel::Uplink;
+use futures::future::join_all;
 use language::diagnostic::{Diagnostic, Kind, Result};
+use language::locks::lock;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-const FIRST_DISCOVERY_TIMEOUT: Duration = Duration::from_millis(700);
-const RETRY_DISCOVERY_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a peer may be absent from the bus, as during its restart.
+const ABSENCE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long to wait for more workers once a suitable one has replied, so that a dead worker does
-/// not delay every run.
-const DISCOVERY_GRACE_PERIOD: Duration = Duration::from_millis(200);
+/// Every enrolled host of an earlier release lacks a role, so an error cannot list them all.
+const MAX_LISTED_PEERS: usize = 10;
 
-/// Every outbound-only host counts as a worker, so an error cannot list them all.
-const MAX_LISTED_WORKERS: usize = 10;
+/// The latest handshake with a peer, and when it ended.
+type Contact = Option<(Result<Arc<WorkerLink>>, Instant)>;
 
-/// The trusted workers, and those that are online.
+/// The trusted workers and hosts, each with its tunnel.
 pub(super) struct WorkerRegistry {
-    trusted: Vec<NamedKey>,
+    uplink: Uplink,
+    key: KeyPair,
     directory: BusDirectory,
-    discovery: tokio::sync::Mutex<Discovery>,
+    /// Each has its own lock, so that handshakes run concurrently.
+    peers: Vec<(Peer, tokio::sync::Mutex<Contact>)>,
+    index_by_name: HashMap<String, usize>,
     /// The number of hosts that each worker serves in this run.
     hosts_per_worker: Mutex<HashMap<String, usize>>,
 }
 
-/// The result of the latest query for workers.
-#[derive(Default)]
-struct Discovery {
-    online: Vec<Announcement>,
-    /// When the query was sent, if it was a retry that waited for its whole timeout. Every worker
-    /// that was online then has had time to reply.
-    complete_as_of: Option<Instant>,
-}
-
 impl WorkerRegistry {
-    pub(super) fn new(trusted: Vec<NamedKey>, directory: BusDirectory) -> WorkerRegistry {
+    pub(super) fn new(
+        uplink: Uplink,
+        key: KeyPair,
+        peers: Vec<Peer>,
+        directory: BusDirectory,
+    ) -> WorkerRegistry {
+        let names = peers.iter().map(|peer| peer.key.name.clone());
         WorkerRegistry {
-            trusted,
+            uplink,
+            key,
             directory,
-            discovery: tokio::sync::Mutex::default(),
+            // The first line with a name counts.
+            index_by_name: names.enumerate().rev().map(|(index, name)| (name, index)).collect(),
+            peers: peers.into_iter().map(|peer| (peer, tokio::sync::Mutex::default())).collect(),
             hosts_per_worker: Mutex::default(),
         }
     }
 
-    /// Picks a trusted worker in the site for a host and returns its key, excluding the workers in
-    /// `excluded`. The load is balanced, and a host usually gets the same worker, which may still
-    /// be connected to it.
+    /// Returns the tunnel to an online worker of the site. The load is balanced, and a host usually gets
+    /// the same worker, which may still be connected to it.
     pub(super) async fn assign_worker(
         &self,
-        client: &Client,
         host: &str,
         site: Option<&str>,
-        excluded: &[String],
-    ) -> Result<NamedKey> {
-        let is_eligible = |worker: &&Announcement| {
-            !worker.is_host && worker.site.as_deref() == site && !excluded.contains(&worker.name)
+    ) -> Result<Arc<WorkerLink>> {
+        let workers = || (0..self.peers.len()).filter(|index| self.peers[*index].0.serves(site));
+        let mut links = join_all(workers().map(|index| self.link(index, None))).await;
+        if links.iter().all(Result::is_err) {
+            let now = Some(Instant::now());
+            links = join_all(workers().map(|index| self.link(index, now))).await;
+        }
+        let online: Vec<&str> = links.iter().flatten().map(|link| link.name()).collect();
+        let chosen = choose_worker(host, &online, &mut lock(&self.hosts_per_worker));
+        let link = links.iter().flatten().find(|link| Some(link.name()) == chosen.as_deref());
+        link.cloned().ok_or_else(|| self.no_worker_error(host, site, &links))
+    }
+
+    /// Returns the tunnel to the host that has itself connected to the bus as `name`, or else under its
+    /// inventory name `host`.
+    pub(super) async fn enrolled_host(&self, name: &str, host: &str) -> Result<Arc<WorkerLink>> {
+        let is_host = |index: &usize| !matches!(self.peers[*index].0.role, Role::Worker(_));
+        let find = |name: &str| self.index_by_name.get(name).copied().filter(is_host);
+        let absent = |name: &str| {
+            let summary = format!("{host} cannot be reached: `{name}` is not on the message bus");
+            Diagnostic::new(Kind::Unreachable, summary)
         };
-        let online = self
-            .online_workers(client, |all| all.iter().any(|worker| is_eligible(&worker)))
-            .await?;
-        let candidates: Vec<&str> =
-            online.iter().filter(is_eligible).map(|worker| worker.name.as_str()).collect();
-        let chosen = choose_worker(host, &candidates, &mut self.hosts_per_worker());
-        chosen.and_then(|name| self.trusted_key(&name)).ok_or_else(|| {
-            let site_description = site.map_or_else(
-                || "hosts without `engine_site`".to_owned(),
-                |site| format!("site `{site}`"),
-            );
-            self.no_worker_error(
-                host,
-                &format!("no worker for {site_description} answers on the message bus"),
-                &online,
-            )
-        })
-    }
-
-    /// Returns whether hosts were assigned to this worker. A host that connects to the bus itself
-    /// only serves itself.
-    pub(super) fn has_served(&self, name: &str) -> bool {
-        self.hosts_per_worker().contains_key(name)
-    }
-
-    /// Returns the trusted key of the host that has itself connected to the bus as `name`, or else
-    /// under its inventory name `host`. Fails as unreachable if it does not answer.
-    pub(super) async fn find_enrolled_host(
-        &self,
-        client: &Client,
-        name: &str,
-        host: &str,
-    ) -> Result<NamedKey> {
         // `ansible_host` often still holds the address that the host was enrolled over.
-        let name = if self.trusted_key(name).is_none() && self.trusted_key(host).is_some() {
-            host
-        } else {
-            name
+        let Some(index) = find(name).or_else(|| find(host)) else {
+            let file = self.directory.file("workers");
+            let error = absent(name).note(format!("{} has no such host", file.display()));
+            return Err(Box::new(error.hint("`engine enroll` sets up a host")));
         };
-        let is_this_host = |worker: &Announcement| worker.is_host && worker.name == name;
-        let online = self.online_workers(client, |all| all.iter().any(is_this_host)).await?;
-        let is_online = online.iter().any(is_this_host);
-        is_online.then(|| self.trusted_key(name)).flatten().ok_or_else(|| {
-            self.no_worker_error(host, &format!("`{name}` is not on the message bus"), &online)
+        self.link(index, Some(Instant::now())).await.map_err(|cause| {
+            let error = absent(&self.peers[index].0.key.name);
+            Box::new(cause.notes.iter().cloned().fold(error, Diagnostic::note))
         })
     }
 
-    fn trusted_key(&self, name: &str) -> Option<NamedKey> {
-        self.trusted.iter().find(|line| line.name == name).cloned()
-    }
-
-    /// Returns the trusted workers that are online. Uses the cached list if it satisfies
-    /// `is_sufficient`, else queries the bus, at most twice.
-    async fn online_workers(
-        &self,
-        client: &Client,
-        is_sufficient: impl Fn(&[Announcement]) -> bool,
-    ) -> Result<Vec<Announcement>> {
-        let requested_at = Instant::now();
-        let mut discovery = self.discovery.lock().await;
-        // Offline hosts wait for the same query, rather than each for its own in turn.
-        let is_current = discovery.complete_as_of.is_some_and(|sent_at| sent_at >= requested_at);
-        for timeout in [FIRST_DISCOVERY_TIMEOUT, RETRY_DISCOVERY_TIMEOUT] {
-            if is_current || is_sufficient(&discovery.online) {
-                break;
+    /// Returns the tunnel to a peer, opening one if necessary. A failed handshake is repeated only if it
+    /// ended before `retries_before`, and then waits for a peer that is absent.
+    async fn link(&self, index: usize, retries_before: Option<Instant>) -> Result<Arc<WorkerLink>> {
+        let (peer, contact) = &self.peers[index];
+        let mut contact = contact.lock().await;
+        match &*contact {
+            Some((Ok(link), _)) if link.is_alive() => return Ok(link.clone()),
+            Some((Err(error), ended)) if retries_before.is_none_or(|limit| *ended >= limit) => {
+                return Err(error.clone());
             }
-            let sent_at = Instant::now();
-            let online = self.discover(client, timeout, &is_sufficient).await?;
-            let is_complete = sent_at.elapsed() >= RETRY_DISCOVERY_TIMEOUT;
-            *discovery = Discovery { online, complete_as_of: is_complete.then_some(sent_at) };
+            _ => {}
         }
-        Ok(discovery.online.clone())
+        let patience = retries_before.map_or(Duration::ZERO, |_| ABSENCE_TIMEOUT);
+        let link = WorkerLink::open(&self.uplink, &self.key, &peer.key, patience).await;
+        *contact = Some((link.clone(), Instant::now()));
+        link
     }
 
-    /// Broadcasts a query for workers and collects the announcements of trusted ones for at most
-    /// `timeout`, or until shortly after `is_sufficient` holds.
-    async fn discover(
-        &self,
-        client: &Client,
-        timeout: Duration,
-        is_sufficient: impl Fn(&[Announcement]) -> bool,
-    ) -> Result<Vec<Announcement>> {
-        let system_error = |why: String| {
-            Box::new(
-                Diagnostic::new(Kind::System, "cannot query the message bus for workers").note(why),
-            )
-        };
-        let reply = client.new_inbox();
-        let mut answers =
-            client.subscribe(reply.clone()).await.map_err(|e| system_error(e.to_string()))?;
-        client
-            .publish_with_reply(DISCOVERY_SUBJECT, reply, Vec::new().into())
-            .await
-            .map_err(|e| system_error(e.to_string()))?;
-        let mut online: Vec<Announcement> = Vec::new();
-        let mut deadline = tokio::time::Instant::now() + timeout;
-        // Stop early once all trusted workers have replied.
-        while online.len() < self.trusted.len()
-            && let Ok(Some(answer)) = tokio::time::timeout_at(deadline, answers.next()).await
-        {
-            let is_trusted = |worker: &Announcement| {
-                self.trusted.iter().any(|line| line.name == worker.name && line.key == worker.key)
-            };
-            online.extend(
-                decode::<Announcement>(&answer.payload)
-                    .filter(|worker| worker.protocol == PROTOCOL_VERSION && is_trusted(worker)),
-            );
-            if is_sufficient(&online) {
-                deadline = deadline.min(tokio::time::Instant::now() + DISCOVERY_GRACE_PERIOD);
+    /// Closes the tunnels, and returns the workers that disappeared while they held connections.
+    pub(super) async fn close(&self) -> Vec<String> {
+        let close = async |(peer, contact): &(Peer, tokio::sync::Mutex<Contact>)| {
+            let link = contact.lock().await.take()?.0.ok();
+            let is_lost = link.as_ref().is_none_or(|link| !link.is_alive());
+            if let Some(link) = link {
+                link.close().await;
             }
-        }
-        Ok(online)
+            let has_served = lock(&self.hosts_per_worker).contains_key(&peer.key.name);
+            (is_lost && has_served).then(|| peer.key.name.clone())
+        };
+        join_all(self.peers.iter().map(close)).await.into_iter().flatten().collect()
     }
 
-    /// Returns the error that no worker reaches `host`, listing those that did answer.
-    fn no_worker_error(&self, host: &str, why: &str, online: &[Announcement]) -> Box<Diagnostic> {
-        let error = Diagnostic::new(Kind::Unreachable, format!("{host} cannot be reached: {why}"));
-        let mut online_names: Vec<String> = online
-            .iter()
-            .take(MAX_LISTED_WORKERS)
-            .map(|worker| match &worker.site {
-                Some(site) => format!("`{}` (site `{site}`)", worker.name),
-                None => format!("`{}`", worker.name),
-            })
-            .collect();
-        if online.len() > MAX_LISTED_WORKERS {
-            online_names.push(format!("and {} more", online.len() - MAX_LISTED_WORKERS));
+    fn no_worker_error(
+        &self,
+        host: &str,
+        site: Option<&str>,
+        links: &[Result<Arc<WorkerLink>>],
+    ) -> Box<Diagnostic> {
+        let served =
+            site.map_or("hosts without `engine_site`".to_owned(), |site| format!("site `{site}`"));
+        let summary =
+            format!("{host} cannot be reached: no worker for {served} answers on the message bus");
+        let mut error = Diagnostic::new(Kind::Unreachable, summary);
+        for cause in links.iter().filter_map(|link| link.as_ref().err()).take(MAX_LISTED_PEERS) {
+            error = error.note(format!("{}: {}", cause.summary, cause.notes.join("; ")));
         }
-        let note = if online_names.is_empty() {
-            "no trusted worker responds".to_owned()
-        } else {
-            format!("online: {}", online_names.join(", "))
-        };
-        let file = self.directory.file("workers");
-        Box::new(error.note(note).hint(format!(
-            "`engine worker` starts a worker, and `engine enroll` sets up a host; its key must be listed in {}",
-            file.display()
+        if !links.is_empty() {
+            return Box::new(error.hint("`engine worker` starts a worker"));
+        }
+        error = error
+            .note(format!("{} lists no such worker", self.directory.file("workers").display()));
+        let unstated = self.peers.iter().filter(|(peer, _)| peer.role == Role::Unstated);
+        let names: Vec<&str> =
+            unstated.map(|(peer, _)| &*peer.key.name).take(MAX_LISTED_PEERS).collect();
+        if !names.is_empty() {
+            error = error.note(format!(
+                "keys without a role are trusted only as hosts: {}",
+                names.join(", ")
+            ));
+        }
+        let option = site.map(|site| format!(" --site {}", crate::quote(site))).unwrap_or_default();
+        Box::new(error.hint(format!(
+            "to send a machine these hosts' tasks and passwords, run `engine bus trust NAME{option}`"
         )))
-    }
-
-    fn hosts_per_worker(&self) -> MutexGuard<'_, HashMap<String, usize>> {
-        self.hosts_per_worker.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,11 +3,14 @@
 //!
 //! A packet is a sequence number followed by a Noise message. The number is the nonce, so a packet
 //! that is forged, modified or copied from another tunnel fails to decrypt, and duplicates are
-//! dropped. Unacknowledged packets are retransmitted, so a short broker outage only causes a delay.
+//! dropped. Packets that the peer reports as lost are retransmitted, so a short broker outage only causes a delay.
 
 mod delivery;
+mod uplink;
 
-use async_nats::{Client, StatusCode, Subscriber};
+pub(super) use uplink::Uplink;
+
+use async_nats::{StatusCode, Subscriber};
 use bytes::Bytes;
 use delivery::{
     DeliveryState, MESSAGE_OVERHEAD_BYTES, Received, TICK_INTERVAL, TickAction, WINDOW_BYTES,
@@ -15,6 +18,7 @@ use delivery::{
 use futures::StreamExt;
 use language::locks::lock;
 use snow::{HandshakeState, StatelessTransportState};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
@@ -28,7 +32,9 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One end of a tunnel.
 pub(super) struct Tunnel {
-    client: Client,
+    uplink: Uplink,
+    /// The sequence number of each unacknowledged packet, and its position on the uplink.
+    positions: Mutex<VecDeque<(u64, u64)>>,
     /// The subjects that the peer and this end subscribe to.
     peer_subject: String,
     reply_subject: String,
@@ -45,14 +51,15 @@ impl Tunnel {
     /// and listening on `reply_subject`. Also returns the receiver of incoming messages, which
     /// closes with the tunnel.
     pub(super) fn open(
-        client: Client,
+        uplink: Uplink,
         handshake: HandshakeState,
         inbox: Subscriber,
         peer_subject: String,
         reply_subject: String,
     ) -> Result<(Arc<Tunnel>, mpsc::UnboundedReceiver<Vec<u8>>), snow::Error> {
         let tunnel = Arc::new(Tunnel {
-            client,
+            uplink,
+            positions: Mutex::default(),
             peer_subject,
             reply_subject,
             cipher: handshake.into_stateless_transport_mode()?,
@@ -77,6 +84,7 @@ impl Tunnel {
             let Ok(permit) = self.send_window.acquire_many(window_bytes as u32).await else {
                 return false;
             };
+            let _turn = self.uplink.wait_for_room(message.len()).await;
             self.publish(message, Some(permit)).await
         };
         tokio::select! {
@@ -94,7 +102,24 @@ impl Tunnel {
         let window_bytes = permit.as_ref().map_or(0, SemaphorePermit::num_permits);
         lock(&self.delivery).record_sent(packet.clone(), window_bytes, Instant::now());
         permit.into_iter().for_each(SemaphorePermit::forget);
-        self.client.publish(self.peer_subject.clone(), packet).await.is_ok()
+        lock(&self.positions).push_back((number, self.uplink.record_sent(packet.len())));
+        let (client, subject) = (&self.uplink.client, self.peer_subject.clone());
+        if message.is_empty() {
+            // With a reply subject, NATS reports if there are no responders.
+            client.publish_with_reply(subject, self.reply_subject.clone(), packet).await.is_ok()
+        } else {
+            client.publish(subject, packet).await.is_ok()
+        }
+    }
+
+    /// Frees what the packets before the number `oldest` have used.
+    fn release(&self, window_bytes: usize, oldest: u64) {
+        self.send_window.add_permits(window_bytes);
+        let mut positions = lock(&self.positions);
+        let count = positions.partition_point(|(number, _)| *number < oldest);
+        if let Some((_, position)) = positions.drain(..count).next_back() {
+            self.uplink.record_delivered(position);
+        }
     }
 
     /// Waits until the tunnel is closed.
@@ -135,10 +160,10 @@ impl Tunnel {
 
     /// Sends an acknowledgement if one is due.
     async fn acknowledge(&self) {
-        let due = lock(&self.delivery).take_due_ack(Instant::now());
-        if let Some(packet) = due.and_then(|(number, ack)| self.encrypt_packet(number, &ack)) {
+        let due = lock(&self.delivery).take_due_acks(Instant::now());
+        for packet in due.iter().filter_map(|(number, ack)| self.encrypt_packet(*number, ack)) {
             // Acknowledgements are cumulative, so losing one is harmless.
-            let _ = self.client.publish(self.peer_subject.clone(), packet).await;
+            let _ = self.uplink.client.publish(self.peer_subject.clone(), packet).await;
         }
     }
 
@@ -147,13 +172,7 @@ impl Tunnel {
         tracing::debug!(packets = packets.len(), "retransmitting unacknowledged packets");
         let _publish_guard = self.publish_lock.lock().await;
         for packet in packets {
-            // With a reply subject, NATS reports if there are no responders.
-            let sent = self.client.publish_with_reply(
-                self.peer_subject.clone(),
-                self.reply_subject.clone(),
-                packet,
-            );
-            if sent.await.is_err() {
+            if self.uplink.client.publish(self.peer_subject.clone(), packet).await.is_err() {
                 return false;
             }
         }
@@ -193,7 +212,10 @@ async fn receive(
                         break;
                     }
                 }
-                Received::Acknowledged(bytes) => tunnel.send_window.add_permits(bytes),
+                Received::Acknowledged(bytes) => {
+                    let oldest = lock(&tunnel.delivery).oldest_number();
+                    tunnel.release(bytes, oldest);
+                }
                 Received::Nothing => {}
             }
         }

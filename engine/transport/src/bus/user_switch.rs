@@ -6,6 +6,7 @@ use crate::quote;
 
 /// The `PATH` that sshd gives to users other than root.
 const USER_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+const ROOT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// The exit codes of [`probe_script`].
 const MUST_SWITCH: i32 = 70;
 const NOT_ROOT: i32 = 71;
@@ -17,14 +18,20 @@ const NO_SU: i32 = 73;
 pub(super) enum SessionUser {
     /// The user that a worker has logged in as.
     SshLogin,
-    /// The user that the host's agent runs as.
+    /// The user that the host's agent runs as, if it cannot open a session with `su`.
     Agent,
-    /// Another user, to whom the agent switches.
+    /// A user for whom the agent opens a session, with the variables and limits that PAM sets.
     Other(String),
 }
 
 /// Returns a script whose exit code [`SessionUser::from_probe`] interprets.
 pub(super) fn probe_script(user: &str) -> String {
+    // `root` is also the default, so it selects an agent that runs without privileges too.
+    if user == "root" {
+        return format!(
+            "PATH={ROOT_PATH}; [ \"$(id -u)\" = 0 ] && su -s /bin/sh root -c : </dev/null >/dev/null 2>&1 && exit {MUST_SWITCH}; exit 0"
+        );
+    }
     let user = quote(user);
     format!(
         "[ \"$(id -un)\" = {user} ] && exit 0; id -u {user} >/dev/null 2>&1 || exit {NO_SUCH_USER}; \
@@ -63,9 +70,10 @@ impl SessionUser {
             ),
             // Root's environment may hold secrets, and paths that the user cannot write to.
             SessionUser::Other(user) => format!(
-                "exec env -i PATH={USER_PATH} ${{LANG:+\"LANG=$LANG\"}} ENGINE_BUS_AGENT=$PPID \
+                "exec env -i PATH={path} ${{LANG:+\"LANG=$LANG\"}} ENGINE_BUS_AGENT=$PPID \
                  ENGINE_BUS_USER={user} su -s /bin/sh {user} -c {}",
                 quote(&in_home),
+                path = if user == "root" { ROOT_PATH } else { USER_PATH },
                 user = quote(user)
             ),
         }

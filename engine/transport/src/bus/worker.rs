@@ -5,13 +5,13 @@ use super::chunks::ReceivedChunks;
 use super::client::BusAddress;
 use super::keys::{KeyPair, NOISE_PATTERN, NamedKey, subject_token, validate_name};
 use super::messages::{
-    Announcement, DISCOVERY_SUBJECT, Features, FromWorker, Hello, HelloReply, PROTOCOL_VERSION,
-    Stream, ToWorker, WorkerError, decode, encode,
+    Features, FromWorker, Hello, HelloReply, PROTOCOL_VERSION, Stream, ToWorker, WorkerError,
+    decode, encode, tunnel_subjects,
 };
 use super::streams::STREAM_WINDOW_BYTES;
-use super::tunnel::{MAX_CHUNK_BYTES, Tunnel};
+use super::tunnel::{MAX_CHUNK_BYTES, Tunnel, Uplink};
 use crate::{Channel, Connection, ConnectionKind, Transport, raise_open_file_limit};
-use async_nats::{Client, Message, Subscriber};
+use async_nats::{Message, Subscriber};
 use data_encoding::BASE64;
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
@@ -33,7 +33,7 @@ const MAX_HOSTS: usize = 100_000;
 /// The hosts that a worker serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServedHosts {
-    /// SSH hosts in this site, or those without a site if `None`.
+    /// SSH hosts. The site has no effect: each controller decides which hosts it sends.
     Site(Option<String>),
     /// Only the machine that the worker runs on.
     ThisHost,
@@ -56,7 +56,7 @@ struct Worker {
     served_hosts: ServedHosts,
     key: KeyPair,
     address: BusAddress,
-    client: Client,
+    uplink: Uplink,
     /// This program's path, used as ssh's askpass helper.
     askpass_program: PathBuf,
     connect_permits: Semaphore,
@@ -90,7 +90,6 @@ fn start_worker(
                     .note(e.to_string()),
             )
         };
-        let queries = client.subscribe(DISCOVERY_SUBJECT).await.map_err(subscribe_error)?;
         let handshakes = client
             .subscribe(format!("engine.worker.{}", subject_token(&options.name)))
             .await
@@ -101,51 +100,23 @@ fn start_worker(
             served_hosts: options.reach,
             key,
             address: options.address,
-            client,
+            uplink: Uplink::new(client),
             askpass_program,
             connect_permits: Semaphore::new(MAX_CONCURRENT_CONNECTS),
         });
         // Flush, so that the broker has registered the subscriptions.
-        let _ = worker.client.flush().await;
-        Ok(worker.answer_controllers(queries, handshakes).boxed())
+        let _ = worker.uplink.client.flush().await;
+        Ok(worker.answer_controllers(handshakes).boxed())
     })
 }
 
 impl Worker {
-    /// Answers discovery queries and handshakes until the bus connection closes.
-    async fn answer_controllers(
-        self: Arc<Self>,
-        mut queries: Subscriber,
-        mut handshakes: Subscriber,
-    ) -> Result<()> {
-        loop {
-            tokio::select! {
-                Some(query) = queries.next() => self.announce(query).await,
-                Some(hello) = handshakes.next() => {
-                    tokio::spawn(self.clone().answer_handshake(hello));
-                }
-                else => break,
-            }
+    /// Answers handshakes until the bus connection closes.
+    async fn answer_controllers(self: Arc<Self>, mut handshakes: Subscriber) -> Result<()> {
+        while let Some(hello) = handshakes.next().await {
+            tokio::spawn(self.clone().answer_handshake(hello));
         }
         Err(Box::new(Diagnostic::new(Kind::System, "the connection to the message bus was closed")))
-    }
-
-    /// Replies to a controller's discovery query with this worker's name, public key and site.
-    async fn announce(&self, query: Message) {
-        let Some(reply) = query.reply else { return };
-        let (site, is_host) = match &self.served_hosts {
-            ServedHosts::Site(site) => (site.clone(), false),
-            ServedHosts::ThisHost => (None, true),
-        };
-        let announcement = Announcement {
-            name: self.name.clone(),
-            key: self.key.public.clone(),
-            site,
-            is_host,
-            protocol: PROTOCOL_VERSION,
-        };
-        // If this is lost, the controller queries again.
-        let _ = self.client.publish(reply, encode(&announcement).into()).await;
     }
 
     /// Answers a controller's handshake, and serves the controller if it is trusted.
@@ -154,31 +125,31 @@ impl Worker {
         let accepted = self.accept(&hello.payload);
         tracing::debug!(refusal = accepted.as_ref().err(), "a controller requested a tunnel");
         let (welcome, session) = match accepted {
-            Ok((id, noise, handshake)) => (HelloReply::Accepted(noise), Some((id, handshake))),
+            Ok((subjects, noise, handshake)) => {
+                (HelloReply::Accepted(noise), Some((subjects, handshake)))
+            }
             Err(why) => (HelloReply::Refused(why), None),
         };
-        let Some((id, handshake)) = session else {
-            let _ = self.client.publish(reply, encode(&welcome).into()).await;
+        let Some(([receive_subject, send_subject], handshake)) = session else {
+            let _ = self.uplink.client.publish(reply, encode(&welcome).into()).await;
             return;
         };
         // Subscribe before replying, so that no message is missed.
-        let [receive_subject, send_subject] =
-            ["in", "out"].map(|end| format!("engine.tunnel.{id}.{end}"));
-        let Ok(inbox) = self.client.subscribe(receive_subject.clone()).await else { return };
-        if self.client.publish(reply, encode(&welcome).into()).await.is_err() {
+        let Ok(inbox) = self.uplink.client.subscribe(receive_subject.clone()).await else { return };
+        if self.uplink.client.publish(reply, encode(&welcome).into()).await.is_err() {
             return;
         }
         if let Ok((tunnel, messages)) =
-            Tunnel::open(self.client.clone(), handshake, inbox, send_subject, receive_subject)
+            Tunnel::open(self.uplink.clone(), handshake, inbox, send_subject, receive_subject)
         {
             ControllerSession::new(self, tunnel).listen(messages).await;
         }
     }
 
     /// Verifies a controller's handshake. Trust depends only on the key that Noise authenticates.
-    /// Returns the tunnel's ID, the handshake reply and the handshake state, or the reason for
+    /// Returns the tunnel's subjects, the handshake reply and the handshake state, or the reason for
     /// rejection.
-    fn accept(&self, payload: &[u8]) -> Result<(String, Vec<u8>, HandshakeState), String> {
+    fn accept(&self, payload: &[u8]) -> Result<([String; 2], Vec<u8>, HandshakeState), String> {
         let hello: Hello = decode(payload).ok_or("it cannot parse this controller's handshake")?;
         if hello.protocol != PROTOCOL_VERSION {
             return Err(format!(
@@ -212,10 +183,15 @@ impl Worker {
             ));
         }
         let mut noise = vec![0; 1024];
-        let features = encode(&Features { tests_new_connections: true });
+        let features =
+            encode(&Features { tests_new_connections: true, names_subject: hello.names_subject });
         let length = handshake.write_message(&features, &mut noise).map_err(handshake_error)?;
         noise.truncate(length);
-        Ok((hello.id, noise, handshake))
+        Ok((
+            tunnel_subjects(&hello.id, hello.names_subject.then_some(&self.name)),
+            noise,
+            handshake,
+        ))
     }
 
     /// Connects to a host, if this worker serves it.

@@ -3,9 +3,9 @@
 pub mod devices;
 pub mod kernel;
 pub mod mount_check;
+mod mount_holders;
 pub(crate) mod mount_options;
 mod mount_records;
 pub mod mount_table;
-mod mount_holders;
 pub mod mounts;
 pub mod settings;

@@ -22,7 +22,8 @@ pub(super) fn name_holders(error: ModuleError, mount_point: &Path) -> ModuleErro
 }
 
 fn holders(directory: &Path) -> BTreeSet<String> {
-    let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path());
+    let entries =
+        |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path());
     let describe = |process: std::path::PathBuf| {
         let id: u32 = process.file_name()?.to_str()?.parse().ok()?;
         let links = ["cwd", "exe", "root"].map(|name| process.join(name));

@@ -250,11 +250,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Reports the restart of a running unit whose new file the plan does not know.
-fn report_restart(args: &Args, name: &str, file: &Path, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn report_restart(
+    args: &Args,
+    name: &str,
+    file: &Path,
+    host: &mut Host,
+) -> Result<Outcome, ModuleError> {
     let unit = host.units(args.scope.to_scope()).observe(name)?;
     if unit.is_running()
         && restarts_if_changed(args)
-        && (args.state == State::Restarted || has_changed_since_start(args, name, &unit, file, host)?)
+        && (args.state == State::Restarted
+            || has_changed_since_start(args, name, &unit, file, host)?)
     {
         let change = Change::new(Action::Update, Kind::Unit.name(), name);
         host.record_change(change.field("state", "active", "restarted"));

@@ -47,7 +47,7 @@ pub(crate) async fn genesis(
         return Err(too_early_error());
     }
     let mut unknown = None;
-    if !args.get("replace").is_some_and(|flag| bool::from_value(flag) == Ok(true)) {
+    if args.get("replace").is_none_or(|flag| bool::from_value(flag) != Ok(true)) {
         let others = founders.iter().chain(&ctx.batch.instance.batch).map(String::as_str);
         for host in IndexSet::<&str>::from_iter(std::iter::once(ctx.host).chain(others)) {
             match ask(ctx, scope, host, "agreed").await? {
@@ -78,7 +78,8 @@ pub(crate) async fn genesis(
 }
 
 fn missing_founder(host: &str, reason: &str) -> ActionResult {
-    let error = Diagnostic::input(format!("a new genesis needs every founder, and {host} gives no part"));
+    let error =
+        Diagnostic::input(format!("a new genesis needs every founder, and {host} gives no part"));
     ActionResult::task_error(&error.note(reason).hint(
         "to start a chain, run on all founders; to join one, a node that has its genesis must be reachable",
     ))

@@ -12,7 +12,8 @@ use protocol::wire::{Mode, Permission, Request};
 use remote::unstable::run_request;
 
 /// The arguments of `systemd_unit` that decide whether an unchanged unit file is restarted.
-const RESTART_ARGUMENTS: [&str; 6] = ["name", "scope", "path", "state", "restart_on_change", "watch"];
+const RESTART_ARGUMENTS: [&str; 6] =
+    ["name", "scope", "path", "state", "restart_on_change", "watch"];
 
 /// In a plan, the answer includes the effects of earlier tasks. It is not redacted.
 pub(crate) async fn ask(
@@ -22,16 +23,24 @@ pub(crate) async fn ask(
     args: Map,
 ) -> Result<Response> {
     let args = args.into_iter().map(|(name, value)| (name, value.reveal_deep())).collect();
-    let mode =
-        if ctx.run.mode.is_apply() { Mode::Check { is_declared_read_only: true } } else { Mode::PLAN };
+    let mode = if ctx.run.mode.is_apply() {
+        Mode::Check { is_declared_read_only: true }
+    } else {
+        Mode::PLAN
+    };
     let request =
         Request::for_module(ctx.run.new_request_id(), module, args, mode, Permission::ReadOnly);
-    let completion = run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
+    let completion =
+        run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
     Ok(completion.await?.response)
 }
 
 /// Returns the restart that a `systemd_unit` task makes whatever its unknown arguments are.
-pub(super) async fn certain_restart(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<Change> {
+pub(super) async fn certain_restart(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    args: &Map,
+) -> Vec<Change> {
     let mut args = args.clone();
     args.retain(|name, _| RESTART_ARGUMENTS.contains(&name.to_string().as_str()));
     let is_shown = |value: &Value| value.first_unknown().is_none() && !value.has_secret();

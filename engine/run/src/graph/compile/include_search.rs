@@ -106,7 +106,7 @@ impl<'a> IncludeSearch<'a> {
             return;
         }
         // The run reports the error if it reaches this include.
-        match self.loader.load_tasks(path) {
+        match self.loader.preview_tasks(path) {
             Ok(items) => self.search_items(&items, &super::with_search_dir(context, path), play),
             Err(_) => self.is_complete = false,
         }

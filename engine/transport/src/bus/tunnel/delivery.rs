@@ -1,5 +1,8 @@
 //! Ordering, acknowledgements, retransmission and keepalives for one end of a tunnel. This does no
 //! I/O and reads no clock, so that it can be simulated.
+//!
+//! A packet that is not acknowledged may only be queued. So the sender follows it with an empty one. If
+//! that arrives first, the receiver reports the gap, and only then is anything sent again.
 
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -17,8 +20,10 @@ const FIRST_ACK_NUMBER: u64 = 1 << 63;
 /// An acknowledgement is sent after this many messages, or after this delay.
 const ACK_EVERY: u32 = 32;
 const ACK_DELAY: Duration = Duration::from_millis(20);
-/// The delay before unacknowledged packets are retransmitted.
-const RETRANSMIT_AFTER: Duration = Duration::from_secs(3);
+/// How often an empty packet follows those that wait for their acknowledgement.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+/// The last resort, for peers that report no gaps. The delay doubles until a packet is acknowledged.
+const RETRANSMIT_AFTER: Duration = Duration::from_secs(20);
 /// The keepalive interval, and how long the peer may stay silent.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -43,6 +48,13 @@ pub(super) struct DeliveryState {
     last_received: Instant,
     /// When the oldest packet in flight began to wait for its acknowledgement.
     waiting_since: Instant,
+    retransmit_after: Duration,
+    /// The number of the first packet that was sent after the last retransmission. A gap before an
+    /// earlier one is already being filled.
+    first_since_retransmission: u64,
+    has_reported_gap: bool,
+    /// The last packet that has arrived ahead of its turn since the last acknowledgement.
+    early_number: Option<u64>,
     /// When NATS first reported no responders at the other end.
     no_responders_since: Option<Instant>,
 }
@@ -82,6 +94,10 @@ impl DeliveryState {
             last_sent: now,
             last_received: now,
             waiting_since: now,
+            retransmit_after: RETRANSMIT_AFTER,
+            first_since_retransmission: 0,
+            has_reported_gap: false,
+            early_number: None,
             no_responders_since: None,
         }
     }
@@ -89,6 +105,11 @@ impl DeliveryState {
     /// Returns the sequence number for the next packet.
     pub(super) fn next_number(&self) -> u64 {
         self.next_number
+    }
+
+    /// Returns the sequence number of the first packet that is not acknowledged.
+    pub(super) fn oldest_number(&self) -> u64 {
+        self.next_number - self.in_flight.len() as u64
     }
 
     /// Keeps the packet with the next number until it is acknowledged. It occupies `window_bytes`
@@ -111,10 +132,17 @@ impl DeliveryState {
     pub(super) fn receive(&mut self, number: u64, message: &[u8], now: Instant) -> Received {
         (self.last_received, self.no_responders_since) = (now, None);
         if number >= FIRST_ACK_NUMBER {
-            let Ok(acknowledged_below) = message.try_into().map(u64::from_le_bytes) else {
-                return Received::Nothing;
+            return match message.as_chunks::<8>() {
+                (&[expected], []) => Received::Acknowledged(
+                    self.release_packets_below(u64::from_le_bytes(expected), now),
+                ),
+                (&[expected, early], []) => {
+                    self.has_reported_gap |= u64::from_le_bytes(expected) >= self.oldest_number()
+                        && u64::from_le_bytes(early) >= self.first_since_retransmission;
+                    Received::Nothing
+                }
+                _ => Received::Nothing,
             };
-            return Received::Acknowledged(self.release_packets_below(acknowledged_below, now));
         }
         self.unacknowledged += 1;
         self.ack_deadline.get_or_insert(now + ACK_DELAY);
@@ -124,6 +152,9 @@ impl DeliveryState {
         // Drop duplicates, which follow a late acknowledgement, and out-of-order packets, which are
         // retransmitted after the lost one.
         if number != self.expected_number {
+            if number > self.expected_number {
+                self.early_number = self.early_number.max(Some(number));
+            }
             return Received::Nothing;
         }
         self.expected_number += 1;
@@ -135,12 +166,21 @@ impl DeliveryState {
         self.ack_deadline
     }
 
-    /// Returns the sequence number and message of an acknowledgement, if one is due.
-    pub(super) fn take_due_ack(&mut self, now: Instant) -> Option<(u64, [u8; 8])> {
-        self.ack_deadline.take_if(|deadline| *deadline <= now)?;
+    /// Returns the sequence number and message of an acknowledgement if one is due, and of the report of a
+    /// gap if there is one. Older peers ignore the report.
+    pub(super) fn take_due_acks(&mut self, now: Instant) -> Vec<(u64, Vec<u8>)> {
+        if self.ack_deadline.take_if(|deadline| *deadline <= now).is_none() {
+            return Vec::new();
+        }
         self.unacknowledged = 0;
-        self.last_ack_number += 1;
-        Some((self.last_ack_number, self.expected_number.to_le_bytes()))
+        let expected = self.expected_number.to_le_bytes();
+        let early = self.early_number.take().filter(|early| *early >= self.expected_number);
+        let gap = early.map(|early| [expected, early.to_le_bytes()].concat());
+        let number = |message| {
+            self.last_ack_number += 1;
+            (self.last_ack_number, message)
+        };
+        std::iter::once(expected.to_vec()).chain(gap).map(number).collect()
     }
 
     /// Checks the timers.
@@ -148,13 +188,27 @@ impl DeliveryState {
         let is_absent =
             self.no_responders_since.is_some_and(|since| now - since > NO_RESPONDERS_TIMEOUT);
         if is_absent || now - self.last_received > SILENCE_TIMEOUT {
-            TickAction::Close
-        } else if !self.in_flight.is_empty() && now - self.waiting_since > RETRANSMIT_AFTER {
-            self.waiting_since = now;
+            return TickAction::Close;
+        }
+        let (has_gap, waited) =
+            (std::mem::take(&mut self.has_reported_gap), now - self.waiting_since);
+        let idle = now - self.last_sent;
+        if self.in_flight.is_empty() {
+            return if idle > HEARTBEAT_INTERVAL {
+                TickAction::Heartbeat
+            } else {
+                TickAction::Nothing
+            };
+        }
+        if has_gap || waited > self.retransmit_after {
+            if !has_gap {
+                self.retransmit_after *= 2;
+            }
+            (self.waiting_since, self.first_since_retransmission) = (now, self.next_number);
             TickAction::Retransmit(
                 self.in_flight.iter().map(|(packet, _)| packet.clone()).collect(),
             )
-        } else if self.in_flight.is_empty() && now - self.last_sent > HEARTBEAT_INTERVAL {
+        } else if waited.min(idle) >= PROBE_INTERVAL {
             TickAction::Heartbeat
         } else {
             TickAction::Nothing
@@ -163,13 +217,13 @@ impl DeliveryState {
 
     /// Drops the packets numbered below `number`, and returns their share of the window.
     fn release_packets_below(&mut self, number: u64, now: Instant) -> usize {
-        let (mut freed, mut oldest) = (0, self.next_number - self.in_flight.len() as u64);
+        let (mut freed, mut oldest) = (0, self.oldest_number());
         while oldest < number
             && let Some((_, window_bytes)) = self.in_flight.pop_front()
         {
             freed += window_bytes;
             oldest += 1;
-            self.waiting_since = now;
+            (self.waiting_since, self.retransmit_after) = (now, RETRANSMIT_AFTER);
         }
         freed
     }

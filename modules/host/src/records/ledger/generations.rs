@@ -181,7 +181,10 @@ impl Ledger {
         let revocable = own
             .filter(|_| !report.scope.is_destroy && !is_undo(report))
             .map_or_else(Vec::new, |index| self.deployments[index].possible_revocations(report));
-        let changes = RunChanges::of(ended.declarations);
+        let changes = RunChanges::of(
+            ended.declarations,
+            self.has_hidden_paths() || !self.secret_names().is_empty(),
+        );
         self.record_tasks(host, ended);
         own.into_iter().for_each(|index| creations.enter(self, index, report));
         if let Some(deployment) = own.map(|index| &mut self.deployments[index]) {

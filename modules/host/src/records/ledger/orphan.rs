@@ -45,7 +45,21 @@ pub struct Orphan {
     /// The tree that it has left, if any.
     #[doc(hidden)]
     #[serde(default)]
-    pub tree: Option<super::trees::Tree>,
+    pub tree: Option<Tree>,
+}
+
+/// The tree that an orphan has left.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Tree {
+    /// The name of its task.
+    pub task: String,
+    /// The digest of its destination.
+    pub(super) destination: Option<String>,
+    /// The number of files that stay.
+    pub kept: usize,
+    /// The number of files that this run adds.
+    pub added: usize,
 }
 
 /// Why an orphan is kept.

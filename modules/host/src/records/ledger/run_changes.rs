@@ -2,14 +2,16 @@
 
 use super::encoding::MASK;
 use super::model::RunChanges;
-use super::tracker::{Declaration, Finding};
+use super::tracker::Declaration;
 
 /// The ledger keeps 100 runs of each project, and every run parses it.
 const MAX_TASKS: usize = 20;
 const MAX_RESOURCES_PER_TASK: usize = 3;
 
 impl RunChanges {
-    pub(super) fn of(declarations: &[Declaration]) -> RunChanges {
+    /// A prune or an undo does not know which paths are secret, so it names none if the ledger
+    /// `has_secret_paths`.
+    pub(super) fn of(declarations: &[Declaration], has_secret_paths: bool) -> RunChanges {
         let mut by_task: indexmap::IndexMap<(&str, &str), (Vec<String>, usize)> =
             Default::default();
         for declaration in declarations.iter().filter(|declaration| declaration.changed) {
@@ -17,7 +19,12 @@ impl RunChanges {
             let (labels, omitted) = by_task.entry((&task.name, &task.place)).or_default();
             for finding in declaration.findings.iter().filter(|finding| finding.changed) {
                 if labels.len() < MAX_RESOURCES_PER_TASK {
-                    labels.push(label(finding));
+                    let name = if has_secret_paths && declaration.owner.is_none() {
+                        MASK
+                    } else {
+                        &finding.name
+                    };
+                    labels.push(format!("{} {name}", finding.kind));
                 } else {
                     *omitted += 1;
                 }
@@ -28,13 +35,4 @@ impl RunChanges {
         let tasks = tasks.map(|((name, _), (labels, omitted))| (name.to_owned(), labels, omitted));
         RunChanges { tasks: tasks.collect(), omitted_tasks }
     }
-}
-
-/// The ledger hides the secret components of its resources' paths only when it is written.
-fn label(finding: &Finding) -> String {
-    let name = match &finding.secret_components {
-        Some(secret) => finding.name.replace(secret, MASK),
-        None => finding.name.clone(),
-    };
-    format!("{} {name}", finding.kind)
 }

@@ -1,25 +1,11 @@
 //! Relates the files that a copied or unpacked tree has lost to the files that it has now. The limit
 //! on removals judges a tree by that share.
 
-use super::orphan::Orphan;
+use super::orphan::{Orphan, Tree};
 use super::replay::ModuleRegistry;
 use super::tracker::Declaration;
 use protocol::model::kind::Kind;
-use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
-
-/// The tree that an orphan has left.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Tree {
-    /// The name of its task.
-    pub task: String,
-    /// The digest of its destination.
-    destination: Option<String>,
-    /// The number of files that stay.
-    pub kept: usize,
-    /// The number of files that this run adds.
-    pub added: usize,
-}
 
 fn is_leaf(kind: Kind) -> bool {
     matches!(kind, Kind::File | Kind::Link)

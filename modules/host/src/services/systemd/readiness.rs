@@ -38,6 +38,22 @@ pub struct Readiness {
 /// The checks of a unit by the hash of its file, oldest first.
 type Note = Vec<(String, Readiness)>;
 
+impl Probe {
+    /// Creates a request for a URL.
+    ///
+    /// # Errors
+    /// The URL or the pattern is invalid.
+    pub fn of_url(url: &str, pattern: Option<&str>) -> Result<Probe, ModuleError> {
+        if !url.starts_with("http://") && !url.starts_with("https://") {
+            return Err(ModuleError::failed("`ready_url` must start with http:// or https://"));
+        }
+        if let Some(Err(error)) = pattern.map(regex::bytes::Regex::new) {
+            return Err(ModuleError::failed(format!("`ready_pattern` is invalid: {error}")));
+        }
+        Ok(Probe::Url(url.to_owned(), pattern.map(str::to_owned)))
+    }
+}
+
 impl Readiness {
     /// Checks once. The error gives the reason why the service is not ready.
     pub fn check(&self) -> Result<(), String> {
@@ -45,7 +61,8 @@ impl Readiness {
             Probe::Port(host, port) => {
                 let mut addresses =
                     (host.as_str(), *port).to_socket_addrs().map_err(|e| format!("{host}: {e}"))?;
-                let is_open = addresses.any(|it| TcpStream::connect_timeout(&it, PROBE_TIMEOUT).is_ok());
+                let is_open =
+                    addresses.any(|it| TcpStream::connect_timeout(&it, PROBE_TIMEOUT).is_ok());
                 is_open.then_some(()).ok_or_else(|| format!("nothing listens on {host}:{port}"))
             }
             Probe::Url(url, pattern) => check_url(url, pattern.as_deref()),
@@ -62,7 +79,8 @@ impl Readiness {
             let Err(reason) = self.check() else { break };
             let is_dead = host.units(scope).systemctl_show(name)?.has_failed();
             if is_dead || began.elapsed().as_secs() >= self.timeout_seconds {
-                let (seconds, log) = (began.elapsed().as_secs(), host.units(scope).recent_log(name));
+                let (seconds, log) =
+                    (began.elapsed().as_secs(), host.units(scope).recent_log(name));
                 let message = format!("{name} is not ready after {seconds} s: {reason}\n{log}");
                 let hint = format!("see `journalctl -u {name}` on the host");
                 return Err(Failure::new(message.trim_end()).hint(hint).into());
@@ -93,7 +111,12 @@ impl Readiness {
     }
 
     /// Returns the check that was declared for the file which the unit has now.
-    pub(crate) fn noted(host: &mut Host, scope: Scope, name: &str, unit: &Unit) -> Option<Readiness> {
+    pub(crate) fn noted(
+        host: &mut Host,
+        scope: Scope,
+        name: &str,
+        unit: &Unit,
+    ) -> Option<Readiness> {
         let version = content_hash(&std::fs::read(Path::new(unit.property("FragmentPath"))).ok()?);
         let mut note = read(host, scope, name).into_iter();
         note.find_map(|(other, check)| (other == version).then_some(check))
@@ -125,7 +148,9 @@ fn check_url(url: &str, pattern: Option<&str>) -> Result<(), String> {
     let Some(pattern) = pattern else { return Ok(()) };
     let regex = regex::bytes::Regex::new(pattern).map_err(|error| error.to_string())?;
     let is_match = regex.is_match(&response.body.into_vec());
-    is_match.then_some(()).ok_or_else(|| format!("the answer of {shown} does not match `{pattern}`"))
+    is_match
+        .then_some(())
+        .ok_or_else(|| format!("the answer of {shown} does not match `{pattern}`"))
 }
 
 #[cfg(test)]
@@ -162,6 +187,9 @@ mod tests {
             }
         }
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        assert_eq!(check(Probe::Port("localhost".into(), listener.local_addr().unwrap().port())), Ok(()));
+        assert_eq!(
+            check(Probe::Port("localhost".into(), listener.local_addr().unwrap().port())),
+            Ok(())
+        );
     }
 }

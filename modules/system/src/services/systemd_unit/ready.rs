@@ -13,15 +13,7 @@ pub(super) fn declared_check(args: &Args) -> Result<Option<Readiness>, ModuleErr
     let probe = match (args.ready_port, &args.ready_url, &args.ready_pattern) {
         (None, None, None) => return Ok(None),
         (Some(port), None, None) => Probe::Port(args.ready_host.clone(), port),
-        (None, Some(url), pattern) => {
-            if !url.starts_with("http://") && !url.starts_with("https://") {
-                return Err(ModuleError::failed("`ready_url` must start with http:// or https://"));
-            }
-            if let Some(Err(error)) = pattern.as_deref().map(regex::bytes::Regex::new) {
-                return Err(ModuleError::failed(format!("`ready_pattern` is invalid: {error}")));
-            }
-            Probe::Url(url.clone(), pattern.clone())
-        }
+        (None, Some(url), pattern) => Probe::of_url(url, pattern.as_deref())?,
         (Some(_), Some(_), _) => {
             return Err(ModuleError::failed("`ready_port` and `ready_url` exclude each other"));
         }
@@ -49,7 +41,9 @@ pub(super) fn require(
             let change = Change::new(Action::Update, Kind::Unit.name(), name);
             host.record_change(change.field("state", "not ready", "ready"));
         }
-        Err(reason) => host.warn(format!("{name} is not ready, so an apply waits for it: {reason}")),
+        Err(reason) => {
+            host.warn(format!("{name} is not ready, so an apply waits for it: {reason}"))
+        }
     }
     Ok(())
 }

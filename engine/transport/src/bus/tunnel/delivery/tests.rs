@@ -31,6 +31,8 @@ struct Faults {
     reordering_percent: u64,
     /// The seconds during which every packet is lost.
     outage: Range<u64>,
+    /// How long every packet is queued.
+    delay_seconds: u64,
 }
 
 struct Endpoint {
@@ -71,7 +73,7 @@ impl Endpoint {
     /// Returns the packets that this end publishes in one step.
     fn publish(&mut self, step: u64, now: Instant) -> Vec<Bytes> {
         let mut packets = Vec::new();
-        if let Some((number, message)) = self.delivery.take_due_ack(now) {
+        for (number, message) in self.delivery.take_due_acks(now) {
             packets.push(self.packet(number, &message));
         }
         while let Some(&(index, window_bytes)) = self.unsent.front()
@@ -129,7 +131,10 @@ fn simulate(seed: u64, faults: &Faults, count: u32, seconds: u64) -> [Endpoint; 
                     }
                     let is_late = random.happens(faults.reordering_percent);
                     let delay = if is_late { random.below(8 * STEPS_PER_SECOND) } else { 0 };
-                    network.entry(step + 1 + delay).or_default().push((1 - sender, packet.clone()));
+                    network
+                        .entry(step + 1 + delay + faults.delay_seconds * STEPS_PER_SECOND)
+                        .or_default()
+                        .push((1 - sender, packet.clone()));
                 }
             }
         }
@@ -148,6 +153,7 @@ fn messages_arrive_once_and_in_order_despite_faults() {
             duplication_percent: seed % 3 * 15,
             reordering_percent: seed % 5 * 2,
             outage: seed % 6..seed % 6 + seed % 2 * 30,
+            delay_seconds: 0,
         };
         for end in simulate(seed, &faults, count, 400) {
             let context = format!("seed {seed}, {faults:?}");
@@ -174,14 +180,17 @@ fn a_long_outage_fills_the_window_and_closes_both_ends() {
 }
 
 #[test]
-fn no_heartbeat_is_due_while_packets_wait() {
-    let start = Instant::now();
-    let mut delivery = DeliveryState::new(start);
-    delivery.record_sent(Bytes::new(), WINDOW_BYTES, start);
-    assert!(
-        (1..60)
-            .all(|second| delivery.tick(start + TICK_INTERVAL * second) != TickAction::Heartbeat)
-    );
+fn queued_packets_are_not_sent_again() {
+    for end in simulate(1, &Faults { delay_seconds: 8, ..Faults::default() }, 1000, 200) {
+        assert_eq!((end.delivered.len(), end.retransmitted, end.closed_at_second), (1000, 0, None));
+    }
+}
+
+#[test]
+fn a_lost_last_packet_is_sent_again_long_before_the_timer() {
+    for end in simulate(1, &Faults { outage: 0..1, ..Faults::default() }, 1, 6) {
+        assert_eq!(end.delivered, [0]);
+    }
 }
 
 #[test]

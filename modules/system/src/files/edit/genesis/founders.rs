@@ -26,7 +26,9 @@ pub(super) fn held_text(args: &Args, host: &mut Host) -> Result<Option<String>, 
 pub(super) fn answer(args: &Args, host: &mut Host, survey: Survey) -> Result<Outcome, ModuleError> {
     let text = match survey {
         Survey::Agreed => held_text(args, host)?,
-        Survey::Own => Some(String::from_utf8_lossy(&own::read_current(args, host)?.1).into_owned()),
+        Survey::Own => {
+            Some(String::from_utf8_lossy(&own::read_current(args, host)?.1).into_owned())
+        }
     };
     Ok(Outcome::new().with("text", text))
 }
@@ -39,7 +41,9 @@ pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Sour
         return agreement::agree(args, vec![("a node".to_owned(), text)]);
     }
     if parts.is_empty() {
-        return Err(ModuleError::failed("no node holds the genesis, and no founder has a part of it"));
+        return Err(ModuleError::failed(
+            "no node holds the genesis, and no founder has a part of it",
+        ));
     }
     Ok(Source::Parts(parts.to_vec()))
 }

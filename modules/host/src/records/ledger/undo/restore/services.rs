@@ -1,12 +1,12 @@
 //! Restores the state of services, and restarts those that the runs have restarted.
 
-use crate::services::systemd::readiness::Readiness;
 use super::{RestoreResult, Restorer, bool_field};
 use crate::Command;
 use crate::records::ledger::undo::history::ResourceHistory;
 use crate::records::ledger::undo::resource::{Resource, ServiceManager};
 use crate::records::ledger::undo::rollout::ServiceId;
 use crate::services::init_scripts::{DesiredService, InitSystem};
+use crate::services::systemd::readiness::Readiness;
 use crate::services::systemd::{DesiredUnit, RunState, Scope};
 use indexmap::IndexSet;
 use protocol::change::{Action, Change};
@@ -106,7 +106,8 @@ impl Restorer<'_> {
 
     /// Fails unless a unit passes the readiness check that its task has declared, if any.
     fn wait_until_ready(&mut self, resource: &Resource) -> Result<(), ModuleError> {
-        let unit = resource.as_service().and_then(|(manager, name)| Some((scope_of(manager)?, name)));
+        let unit =
+            resource.as_service().and_then(|(manager, name)| Some((scope_of(manager)?, name)));
         let Some((scope, name)) = unit.filter(|_| self.host.is_live()) else { return Ok(()) };
         let unit = self.host.units(scope).observe(name)?;
         let check = Readiness::noted(self.host, scope, name, &unit);
@@ -138,7 +139,8 @@ impl Restorer<'_> {
                         && is_in_use
                         && (!unit.is_running()
                             || unit.is_awaiting_restart()
-                            || Readiness::noted(self.host, scope, name, &unit).is_some_and(is_unready))
+                            || Readiness::noted(self.host, scope, name, &unit)
+                                .is_some_and(is_unready))
                 }
                 _ => false,
             };

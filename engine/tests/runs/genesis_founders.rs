@@ -1,0 +1,80 @@
+//! `genesis` with `founders` merges once, and then only copies.
+
+use crate::support::project::Project;
+
+const SITE: &str = r#"
+- hosts: chain
+  gather_facts: false
+  vars:
+    file: "{{ playbook_dir }}/{{ inventory_hostname }}.json"
+  tasks:
+    - shell:
+        cmd: >-
+          echo '{"validators": [{"key": "{{ key | default(inventory_hostname) }}"}]}' >{{ file }}
+        creates: "{{ file }}"
+    - genesis: {path: "{{ file }}", founders: chain, key: key, replace: "{{ replace | default(false) }}"}
+"#;
+
+fn set_hosts(project: &Project, hosts: &[&str]) {
+    project.write(
+        "hosts",
+        format!("[chain]\n{}\n[chain:vars]\nansible_connection=local\n", hosts.join("\n")),
+    );
+}
+
+/// Applies a saved plan, and returns its text.
+fn deploy(project: &Project, options: &str) -> String {
+    let plan = project.run(0, &format!("plan -i hosts --out plan.json{options}"));
+    project.run(0, "apply --yes plan.json");
+    plan
+}
+
+fn validators(project: &Project, host: &str) -> String {
+    let genesis: serde_json::Value =
+        serde_json::from_str(&project.lines(&format!("{host}.json")).concat()).unwrap();
+    let items = genesis["validators"].as_array().unwrap();
+    items.iter().map(|item| item["key"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn an_agreed_genesis_changes_only_with_replace() {
+    let project = Project::new(&[("site.yaml", SITE)]);
+    set_hosts(&project, &["b", "a"]);
+    deploy(&project, "");
+    assert_eq!(["a", "b"].map(|host| validators(&project, host)), ["ab", "ab"]);
+    project.run(0, "plan -i hosts --detailed-exitcode");
+    project.run(0, "drift -i hosts");
+
+    set_hosts(&project, &["c", "b", "a"]);
+    let plan = deploy(&project, "");
+    assert!(plan.contains("no changes: b, a"), "{plan}");
+    assert_eq!(["a", "c"].map(|host| validators(&project, host)), ["ab", "ab"]);
+
+    // One holder is enough, even outside the run, and even if every file was edited.
+    for name in ["a.json", "a.json.agreed", "a.json.own", "a.json.own.merged"] {
+        std::fs::remove_file(project.path(name)).unwrap();
+    }
+    ["b.json", "c.json"].iter().for_each(|name| project.write(name, r#"{"validators": []}"#));
+    deploy(&project, " --limit a");
+    assert_eq!(validators(&project, "a"), "ab");
+    deploy(&project, "");
+    assert_eq!(validators(&project, "b"), "ab");
+
+    let plan = deploy(&project, " -e replace=true");
+    assert!(plan.contains("replaces genesis"), "{plan}");
+    assert_eq!(["a", "b", "c"].map(|host| validators(&project, host)), ["abc"; 3]);
+}
+
+#[test]
+fn a_first_merge_needs_every_founder_with_its_own_key() {
+    for (hosts, options, expected) in [
+        (["a key=one", "b key=one"], "", "have the same items"),
+        (["a", "b"], " --limit a", "needs every founder, and b"),
+    ] {
+        let project = Project::new(&[("site.yaml", SITE)]);
+        set_hosts(&project, &hosts);
+        let output = project.run(3, &format!("apply --yes -i hosts{options}"));
+        assert!(output.contains(expected), "{output}");
+        assert!(!project.path("a.json.agreed").exists());
+    }
+}
