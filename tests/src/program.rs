@@ -148,6 +148,11 @@ impl Program {
 }
 
 impl Run {
+    /// Returns the standard output, followed by the standard error.
+    pub fn printed(&self) -> String {
+        format!("{}{}", self.out, self.err)
+    }
+
     /// Asserts the exit code and returns the run.
     ///
     /// # Panics

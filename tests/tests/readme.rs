@@ -133,7 +133,7 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     let (first, others) = others.split_first().unwrap();
     assert_eq!(first, &["apply", "--yes", "-i", "inventory/local.yaml"]);
     engine(&["plan", "--detailed-exitcode", "-i", "inventory/local.yaml"]).run().expect_exit(2);
-    let ending = engine(first).run().expect_exit(0).err;
+    let ending = engine(first).run().expect_exit(0).printed();
     let last_node = "loom-3: 127.0.0.1:26687, version 1.0.0, validator, peers 3, height ";
     assert!(ending.contains(last_node) && ending.contains("mocks"), "{ending}");
     let all_reached =
@@ -171,7 +171,7 @@ fn the_local_cluster_comes_up_stays_and_goes() {
     assert!(drift.resources("loom-2").concat().contains("running"), "{}", drift.out);
     run(1).expect_exit(0);
     run(0).expect_exit(0);
-    let upgraded = run(2).expect_exit(0).err;
+    let upgraded = run(2).expect_exit(0).printed();
     assert_eq!(upgraded.matches("version 1.1.0, validator").count(), 4, "{upgraded}");
     assert!(
         last.contains(&"loom_state=absent"),

@@ -47,11 +47,18 @@ impl PlaybookVars {
         playbook_dir: &Path,
         vault: &Arc<Vault>,
     ) -> Result<(PlaybookVars, UnreadableVars)> {
-        let (vars, mut unreadable) = VarsDirs::scan(playbook_dir, vault)?.read_all();
-        unreadable
-            .groups
-            .shift_remove("all")
-            .map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
+        let (vars, unreadable) = PlaybookVars::read_deferring_all_errors(playbook_dir, vault)?;
+        let error = unreadable.groups.get("all").cloned();
+        error.map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
+    }
+
+    /// Like [`PlaybookVars::read_deferring_var_errors`], but also defers the errors of the group `all`.
+    #[doc(hidden)]
+    pub fn read_deferring_all_errors(
+        playbook_dir: &Path,
+        vault: &Arc<Vault>,
+    ) -> Result<(PlaybookVars, UnreadableVars)> {
+        Ok(VarsDirs::scan(playbook_dir, vault)?.read_all())
     }
 }
 

@@ -16,6 +16,8 @@ pub(super) struct PluginResults {
     results: HashMap<Call, Result<Vars>>,
     /// The hosts and groups whose `files` include the results of `sources`.
     updated: HashSet<Owner>,
+    /// True if the plugins have the inventory as it is in the current round of calls.
+    is_inventory_sent: bool,
     /// The equivalent of `files` for the names of the implicit localhost.
     pub(super) localhost: HashMap<String, Arc<Vars>>,
 }
@@ -39,6 +41,7 @@ impl Inventory {
     /// As with files, an error is deferred until a host needs the variables.
     pub(super) fn run_vars_plugins(&mut self) {
         let sources = vars_plugins::sources();
+        self.plugin_results.is_inventory_sent = false;
         if sources != self.plugin_results.sources {
             self.plugin_results.sources = sources;
             self.plugin_results.updated.clear();
@@ -146,39 +149,48 @@ impl Inventory {
         if let Some(result) = self.plugin_results.results.get(&call) {
             return result.clone();
         }
+        let entity = self.describe_entity(&call.owner);
         let query = VarsQuery {
             directory: &call.directory,
             is_for_inventory: call.is_for_inventory,
-            entity: self.describe_entity(&call.owner),
+            entity,
             vault: &self.reading.vault,
         };
         let result: Result<Vars> = query
             .run(&call.plugin)
             .map(|nodes| nodes.into_iter().map(|(name, node)| (name, Var::Source(node))).collect());
+        // A failed call may have ended the process that has the inventory.
+        self.plugin_results.is_inventory_sent &= result.is_ok();
         self.plugin_results.results.insert(call, result.clone());
         result
     }
 
-    /// Describes a host with its groups, or a group with its hosts.
-    fn describe_entity(&self, owner: &Owner) -> Value {
-        let fields = |name: &str, vars: Option<&Arc<Vars>>| {
-            let vars = vars.into_iter().flat_map(|vars| vars.iter());
-            let vars = Value::map(vars.map(|(name, var)| (name, var.raw())));
-            [("name", Value::str(name)), ("vars", vars)].into_iter()
+    /// Describes a host or group by name. The inventory is included if the plugins have not seen it in
+    /// its current form.
+    fn describe_entity(&mut self, owner: &Owner) -> Value {
+        let (kind, name) = match owner {
+            Owner::Group(name) => ("groups", name),
+            Owner::Host(name) => ("hosts", name),
         };
-        let group_fields =
-            |name: &str| fields(name, self.groups.get(name).map(|group| &group.vars));
-        match owner {
-            Owner::Group(name) => {
-                let hosts = Value::list(self.hosts_of(name).iter().map(Value::str));
-                Value::map(group_fields(name).chain([("hosts", hosts)]))
-            }
-            Owner::Host(name) => {
-                let names = std::iter::once("all".to_owned()).chain(self.groups_of(name));
-                let groups = Value::list(names.map(|group| Value::map(group_fields(&group))));
-                let vars = self.hosts.get(name).map(|host| &host.vars);
-                Value::map(fields(name, vars).chain([("groups", groups)]))
-            }
+        let mut fields = vec![("kind", Value::str(kind)), ("name", Value::str(name))];
+        if !std::mem::replace(&mut self.plugin_results.is_inventory_sent, true) {
+            fields.push(("inventory", self.describe_for_plugins()));
         }
+        Value::map(fields)
+    }
+
+    fn describe_for_plugins(&self) -> Value {
+        let raw = |vars: &Vars| Value::map(vars.iter().map(|(name, var)| (name, var.raw())));
+        let groups = self.groups.iter().map(|(name, group)| {
+            let fields = [
+                ("vars", raw(&group.vars)),
+                ("priority", group.priority.into()),
+                ("hosts", Value::list(group.hosts.iter().map(Value::str))),
+                ("children", Value::list(group.children.iter().map(Value::str))),
+            ];
+            (name, Value::map(fields))
+        });
+        let hosts = self.hosts.iter().map(|(name, host)| (name, raw(&host.vars)));
+        Value::map([("groups", Value::map(groups)), ("hosts", Value::map(hosts))])
     }
 }

@@ -23,19 +23,21 @@ use std::io::IsTerminal;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use terminal::escape::{self, escape_json, escape_multiline};
-use terminal::output::{eprint, eprint_with_colours};
+use terminal::output::{eprint, eprint_with_colours, print};
 use terminal::paint::Paint;
 use terminal::wrap;
 
 #[doc(hidden)]
 pub use crate::compat::live::*;
 
-/// Shows a run on standard error.
+/// Shows a run. Progress, warnings and errors go to standard error, and so do the results unless
+/// they are moved to standard output.
 pub struct ProgressDisplay {
     paint: Paint,
     verbosity: u8,
     quiet: bool,
     is_plan: bool,
+    has_results_on_stdout: bool,
     started: Instant,
     /// The progress bars, if stderr is a terminal.
     bars: Option<MultiProgress>,
@@ -106,6 +108,7 @@ impl ProgressDisplay {
             verbosity,
             quiet,
             is_plan: quiet,
+            has_results_on_stdout: false,
             started: Instant::now(),
             bars,
             state,
@@ -115,6 +118,17 @@ impl ProgressDisplay {
     /// Creates the output for an apply that shows only progress and failures.
     pub fn for_quiet_apply(verbosity: u8) -> ProgressDisplay {
         ProgressDisplay { is_plan: false, ..ProgressDisplay::new(verbosity, true) }
+    }
+
+    /// Creates the output of an apply, whose results go to standard output.
+    #[doc(hidden)]
+    pub fn for_apply(verbosity: u8) -> ProgressDisplay {
+        ProgressDisplay { has_results_on_stdout: true, ..ProgressDisplay::new(verbosity, false) }
+    }
+
+    /// Returns the colours of results.
+    fn result_paint(&self) -> Paint {
+        if self.has_results_on_stdout { Paint::stdout() } else { self.paint }
     }
 
     /// Lists each task's changes below its result, as `-v` does.
@@ -130,11 +144,20 @@ impl ProgressDisplay {
     /// Prints a result. Its details are not wrapped, because the user may copy what `debug` prints.
     fn print_result(&self, text: &str) {
         let (heading, details) = text.split_at(text.find('\n').unwrap_or(text.len()));
-        self.print_verbatim(&format!("{}{details}", wrap::for_stderr(heading)));
+        if self.has_results_on_stdout {
+            self.print_above_progress(|| {
+                print(&format!("{}{details}\n", wrap::for_stdout(heading)))
+            });
+        } else {
+            self.print_verbatim(&format!("{}{details}", wrap::for_stderr(heading)));
+        }
     }
 
     fn print_verbatim(&self, text: &str) {
-        let print = || eprint_with_colours(&format!("{text}\n"), self.paint.colour);
+        self.print_above_progress(|| eprint_with_colours(&format!("{text}\n"), self.paint.colour));
+    }
+
+    fn print_above_progress(&self, print: impl FnOnce()) {
         match &self.bars {
             // Clear the bars, print the line, and redraw them below it.
             Some(bars) => bars.suspend(print),
@@ -224,7 +247,7 @@ impl ProgressDisplay {
         result: &TaskResult,
         delegate: Option<String>,
     ) -> Option<ResultLine> {
-        let p = self.paint;
+        let p = self.result_paint();
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
         // A loop's messages were already printed per item.
         let debug = is_debug(task, result) && !result.looped;
@@ -284,6 +307,7 @@ impl ProgressDisplay {
             task: format!("{}{delegate}", task.name),
             text: line,
             elapsed: result.elapsed,
+            paint: p,
         })
     }
 
@@ -361,11 +385,14 @@ impl ProgressDisplay {
 
     /// Returns the final report: the failures, then the totals.
     pub fn finish(&self, counts: &[(String, Counts)]) -> String {
-        format!(
-            "{}\n{}\n",
-            self.failure_report(),
-            final_report::format_totals(counts, self.started.elapsed(), self.paint)
-        )
+        format!("{}{}", self.failure_report(), self.totals(counts))
+    }
+
+    /// Returns the totals, after a blank line.
+    #[doc(hidden)]
+    pub fn totals(&self, counts: &[(String, Counts)]) -> String {
+        let elapsed = self.started.elapsed();
+        format!("\n{}\n", final_report::format_totals(counts, elapsed, self.result_paint()))
     }
 }
 
@@ -458,16 +485,14 @@ impl Observer for ProgressDisplay {
                     .as_ref()
                     .map(|wave| format!(", wave {} of {}", wave.number, wave.of))
                     .unwrap_or_default();
-                self.print_line(&format!(
-                    "{} {}",
-                    self.paint.bold(play),
-                    self.paint.dim(&format!("on {hosts}{wave}"))
-                ));
+                let paint = self.result_paint();
+                let place = paint.dim(&format!("on {hosts}{wave}"));
+                self.print_result(&format!("{} {place}", paint.bold(play)));
             }
             Event::PruneStarted { hosts } if !self.quiet => {
                 self.begin_play(hosts);
                 lock(&self.state).is_pruning = true;
-                self.print_line(&self.paint.bold("no longer declared"));
+                self.print_result(&self.result_paint().bold("no longer declared"));
             }
             Event::TaskStarted { task, host } => self.on_task_started(host, task),
             Event::TaskDone { task, host, result } => self.on_task_done(task, host, result),

@@ -194,7 +194,7 @@ impl Run {
         let mut listings = Vec::new();
         for occurrence in self.load_plays(path, &[], 0)? {
             let dir = occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-            self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
+            self.fleet.enter_dir_to_list(&dir, self.templates.vault())?;
             listings.push(play::listing(self, &occurrence, &dir)?);
         }
         Ok(listings)

@@ -7,4 +7,5 @@ pub use crate::apply::run::allowed_hosts::AllowedHosts;
 pub use crate::apply::run::mode::Mode;
 pub use crate::apply::run::options::RunOptions;
 pub use crate::apply::run::pruning::{PruneDecision, PruneSelection};
+pub use crate::apply::run::selection::ROLE_TARGET;
 pub use crate::apply::run::{RunParts, has_abandoned_wave, new_run, options_of};

@@ -17,6 +17,7 @@ mod trailing_options;
 use super::setup::config::Config;
 use language::collections::installed::ansible_installation;
 use language::unstable::core_version;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// The exit code for usage errors, matching Python's `argparse`.
@@ -43,11 +44,40 @@ fn version() -> &'static str {
             if is_version_requested() && !is_pinned { installed_version() } else { None };
         let installed =
             installed.filter(|version| selected.is_none_or(|series| series.has_series_of(version)));
-        format!(
-            "[core {}] engine",
-            installed.unwrap_or_else(|| core_version::current().to_string())
-        )
+        let number = installed.unwrap_or_else(|| core_version::current().to_string());
+        let locations = if is_version_requested() { locations() } else { String::new() };
+        format!("[core {number}] engine{locations}")
     })
+}
+
+/// Returns the lines below the version. Ansible's language server and ansible-navigator read them.
+fn locations() -> String {
+    let config = Config::read();
+    let text =
+        |path: Option<PathBuf>| path.map_or("None".into(), |path| path.display().to_string());
+    let setting = |name| settings::value_of(&config, name).unwrap_or_default();
+    let collections = setting("COLLECTIONS_PATHS");
+    let collections = collections.as_list().into_iter().flatten().map(ToString::to_string);
+    let installation = ansible_installation();
+    let python = installation.map_or(Path::new("python3"), |found| &found.python);
+    let ask_python = |script: &str| {
+        let output = std::process::Command::new(python).args(["-I", "-c", script]).output().ok();
+        let output = output.filter(|output| output.status.success());
+        output.map_or("None".into(), |output| String::from_utf8_lossy(&output.stdout).trim().into())
+    };
+    let lines: [(&str, String); 7] = [
+        ("config file", setting("CONFIG_FILE").to_string()),
+        ("configured module search path", setting("DEFAULT_MODULE_PATH").to_string()),
+        ("ansible python module location", text(installation.map(|found| found.package.clone()))),
+        ("ansible collection location", collections.collect::<Vec<_>>().join(":")),
+        ("executable location", text(std::env::current_exe().ok())),
+        (
+            "python version",
+            ask_python("import sys; print(*sys.version.split(), f'({sys.executable})')"),
+        ),
+        ("jinja version", ask_python("import jinja2; print(jinja2.__version__)")),
+    ];
+    lines.map(|(name, value)| format!("\n  {name} = {value}")).concat()
 }
 
 fn is_version_requested() -> bool {

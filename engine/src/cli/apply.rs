@@ -186,7 +186,7 @@ impl Apply {
     fn apply_playbooks(&self, mut session: Session) -> CommandResult {
         session.set_lock_timeout(self.lock_timeout);
         session.enable_planning_options(&self.planning);
-        session.set_targets(&self.target.target)?;
+        session.set_targets(&self.target.to_targets())?;
         session.set_prune(self.prune.to_settings())?;
         session.set_prune_selection(self.prune.selection());
         if let Some(run) = &self.take_over {
@@ -274,7 +274,7 @@ impl Apply {
         // Hosts record their progress, so resume in case another worker can reach them. Stop if the
         // same worker is lost twice, because a task may be killing it.
         let mut seen_workers = BTreeSet::new();
-        while matches!(outcome, Ok(EXIT_UNREACHABLE)) && self.target.target.is_empty() {
+        while matches!(outcome, Ok(EXIT_UNREACHABLE)) && self.target.to_targets().is_empty() {
             let lost_workers = session.take_lost_workers();
             if lost_workers.is_empty()
                 || !lost_workers.iter().all(|worker| seen_workers.insert(worker.clone()))
@@ -301,7 +301,7 @@ impl Apply {
         let mut command =
             saved::recorded_command(session, &self.hosts, &self.playbook, &self.connection, None)?;
         self.prune.save_to(&mut command);
-        command.target.clone_from(&self.target.target);
+        command.target = self.target.to_targets();
         // With the key, a policy could guess secrets from their fingerprints.
         let saved = saved::build_saved_plan(plan, command, "");
         let mut annotations = rules::annotations_for(session, &saved.plan);

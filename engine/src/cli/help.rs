@@ -21,6 +21,21 @@ fn summary(program: &Command, name: &str) -> String {
     about.map(ToString::to_string).unwrap_or_default()
 }
 
+/// The groups of options that `-h` shows, besides each command's own.
+const SHORT_HELP_HEADINGS: [&str; 2] = ["Inventory and vault options", "Targeting options"];
+/// The options from other groups that it shows.
+const COMMON_OPTIONS: [&str; 5] = ["playbooks", "extra_vars", "tags", "verbose", "prune"];
+
+/// Keeps `-h` short, by leaving the shared groups of options to `--help`.
+pub(super) fn with_short_help(command: Command) -> Command {
+    let shorten = |option: clap::Arg| {
+        let is_shown = option.get_help_heading().is_none_or(|it| SHORT_HELP_HEADINGS.contains(&it))
+            || COMMON_OPTIONS.contains(&option.get_id().as_str());
+        option.hide_short_help(!is_shown)
+    };
+    command.mut_args(shorten).mut_subcommands(with_short_help)
+}
+
 /// Replaces the list of commands in the program's help with one list per group.
 pub(super) fn with_grouped_commands(program: Command) -> Command {
     let names = GROUPS.iter().flat_map(|(_, names)| *names);

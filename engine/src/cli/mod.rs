@@ -160,7 +160,11 @@ fn parse_arguments() -> Result<Cli, ExitCode> {
     if let Some(error) = terraform::single_dash_error(std::env::args_os().skip(1)) {
         return Err(reject(error));
     }
-    let matches = help::with_grouped_commands(Cli::command()).try_get_matches();
+    let mut command = help::with_grouped_commands(Cli::command());
+    if std::env::args_os().any(|word| word == "-h") {
+        command = help::with_short_help(command);
+    }
+    let matches = command.try_get_matches();
     matches.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches)).map_err(|error| {
         terraform::improve_usage_error(&error)
             .map_or_else(|| report_clap_error(&error, EXIT_INPUT), reject)

@@ -25,7 +25,7 @@ pub(super) struct Modules {
     #[arg(value_name = "NAME")]
     name: Option<String>,
     /// Shorthand for `--format json`
-    #[arg(long)]
+    #[arg(long, hide = true)]
     json: bool,
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text, conflicts_with = "json")]

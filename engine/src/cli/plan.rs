@@ -186,7 +186,7 @@ impl Plan {
         let revisions = self.base.as_deref().map(Revisions::find).transpose()?;
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         session.enable_planning_options(&self.planning);
-        session.set_targets(&self.target.target)?;
+        session.set_targets(&self.target.to_targets())?;
         session.set_prune(self.prune.to_settings())?;
         session.set_prune_selection(self.prune.selection());
         let pending = MachineScope::for_session(&session)?
@@ -215,7 +215,7 @@ impl Plan {
                 fingerprinter.as_deref(),
             )?;
             self.prune.save_to(&mut command);
-            command.target.clone_from(&self.target.target);
+            command.target = self.target.to_targets();
             if self.out.is_some() {
                 saved::warn_about_external_files(&command);
             }

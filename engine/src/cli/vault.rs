@@ -6,6 +6,7 @@ mod edit;
 mod editor;
 mod encrypt;
 mod encrypt_string;
+mod inline;
 mod rekey;
 mod view;
 
@@ -39,9 +40,9 @@ enum Command {
     Create(create::Create),
     /// Open encrypted files in your editor (`$VISUAL`, `$EDITOR` or vi)
     Edit(edit::Edit),
-    /// Print the decrypted contents of files
+    /// Print files, with their content or their `!vault` values decrypted
     View(view::View),
-    /// Re-encrypt files with a new password
+    /// Re-encrypt files, or their `!vault` values, with a new password
     Rekey(rekey::Rekey),
     /// Encrypt individual values for pasting into YAML
     #[command(alias = "encrypt_string")]
@@ -160,12 +161,21 @@ fn read_encrypted(path: &Path) -> Result<(String, SourceLocation)> {
 /// Replaces a file atomically, or writes to stdout if the path is `-`. Decrypted content and new
 /// files are readable only by their owner; other files keep their mode.
 fn write(path: &Path, bytes: &[u8]) -> Result<()> {
+    write_file(path, bytes, language::vault::is_encrypted(bytes))
+}
+
+/// Like [`write`], for text whose secrets are all encrypted.
+fn write_encrypted(path: &Path, text: &str) -> Result<()> {
+    write_file(path, text.as_bytes(), true)
+}
+
+fn write_file(path: &Path, bytes: &[u8], keeps_mode: bool) -> Result<()> {
     let written = match path == Path::new("-") {
         true => {
             print_bytes(bytes);
             Ok(())
         }
-        false => replace_atomically(path, bytes),
+        false => replace_atomically(path, bytes, keeps_mode),
     };
     written.map_err(|e| {
         Box::new(
@@ -175,9 +185,9 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     })
 }
 
-/// Replaces a file atomically through a temporary file, following symbolic links. Only encrypted
-/// content keeps the old mode. Devices and pipes are written to directly.
-fn replace_atomically(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
+/// Replaces a file atomically through a temporary file, following symbolic links. Devices and pipes
+/// are written to directly.
+fn replace_atomically(path: &Path, bytes: &[u8], keeps_mode: bool) -> std::io::Result<()> {
     // Preserve a symlink and replace its target.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     // Devices and pipes (`/dev/null`, `/dev/stdout`) are written to, never replaced.
@@ -188,7 +198,7 @@ fn replace_atomically(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(directory)?;
     file.write_all(bytes)?;
     if let Ok(before) = std::fs::metadata(&path)
-        && language::vault::is_encrypted(bytes)
+        && keeps_mode
     {
         file.as_file().set_permissions(std::fs::Permissions::from_mode(
             before.permissions().mode() & 0o7777,
@@ -199,11 +209,11 @@ fn replace_atomically(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns the output path: the input file itself, or `--output`, which allows only one input file.
+/// Returns the output path: the input file itself, or `--out`, which allows only one input file.
 fn output_path(file: &Path, files: &[PathBuf], output: Option<&PathBuf>) -> Result<PathBuf> {
     match output {
         Some(_) if files.len() > 1 => Err(Box::new(
-            Diagnostic::input("`--output` takes one input file")
+            Diagnostic::input("`--out` takes one input file")
                 .hint("without it, files are changed in place"),
         )),
         Some(output) => Ok(output.clone()),

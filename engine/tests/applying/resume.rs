@@ -46,7 +46,7 @@ impl Site {
         let mut run = self
             .command(&["apply", "--yes"])
             .stderr(Stdio::piped())
-            .stdout(Stdio::null())
+            .stdout(Stdio::piped())
             .spawn()
             .unwrap();
         let was_created = (0..6000).any(|_| {
@@ -194,7 +194,7 @@ fn interrupted_run_stops_its_programs_and_resumes() {
     let run = site.start_apply_until("out/waits");
     launcher::send_signal("-INT", run.id());
     let output = run.wait_with_output().unwrap();
-    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(output.status.code(), Some(130), "{printed}");
     assert!(printed.contains("Not done:\n  a  `Last`\n"), "{printed}");
     assert_eq!(site.read("out/log"), "first\nwaited\n");
@@ -241,7 +241,7 @@ fn second_interrupt_exits_immediately_and_killed_run_resumes() {
     launcher::send_signal("-INT", run.id());
     let output = run.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(130));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("`--resume` continues"), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stdout).contains("`--resume` continues"), "{output:?}");
 
     // A command outlives a killed controller, and is not repeated.
     site.write("site.yaml", SLOW_PLAYBOOK);

@@ -3,6 +3,7 @@
 mod ansible_commands;
 mod callbacks;
 mod documentation;
+mod everyday_jobs;
 mod output_settings;
 mod pulling;
 mod switching;

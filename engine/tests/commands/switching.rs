@@ -44,7 +44,24 @@ fn the_version_is_the_installed_one_unless_the_project_selects_another() {
         let settings = [("PYTHONPATH", &*library), ("ENGINE_ANSIBLE_CORE_VERSION", selected)];
         let (output, errors, _) = workspace.run("ansible", &["--version"], &settings, "");
         assert!(output.contains(expected), "{output}{errors}");
+        let location = format!("\n  ansible python module location = {library}/ansible\n");
+        assert!(output.contains(&location), "{output}");
+        assert!(output.contains("\n  configured module search path = ['/"), "{output}");
     }
+}
+
+#[test]
+fn listings_need_no_vault_password() {
+    let site = format!("{PLAY}  tasks: [{{ping: }}]\n");
+    let encrypted = "$ANSIBLE_VAULT;1.1;AES256\n3030\n";
+    let workspace =
+        Workspace::new(&[("site.yml", &*site), ("group_vars/all/vault.yml", encrypted)]);
+    for option in ["--syntax-check", "--list-tasks", "--list-hosts", "--list-tags"] {
+        let (_, errors, code) =
+            workspace.run("ansible-playbook", &["-i", "a,", option, "site.yml"], &[], "");
+        assert_eq!(code, 0, "{option}: {errors}");
+    }
+    assert_eq!(run_playbook(&workspace, &[]).2, 4);
 }
 
 #[test]

@@ -28,6 +28,18 @@ fn apply(workspace: &Workspace, settings: &[(&str, &str)], expected_code: i32) -
 }
 
 #[test]
+fn hosts_and_groups_are_linked() {
+    let probe = plugin(
+        "{'seen': '%s %d %s' % ([*sorted(g.name for g in entities[0].get_ancestors())], entities[0].depth, \
+         entities[0].get_hosts()[0].vars['rack'])} if name == 'web' else {}",
+    );
+    let hosts = "[web]\na rack=r7\n[eu:children]\nweb\n[production:children]\neu\n";
+    let files = [("vars_plugins/probe.py", &*probe), ("inventory/hosts", hosts)];
+    let output = apply(&workspace(&files, "[debug: {var: seen}]"), &[], 0);
+    assert!(output.contains("['all', 'eu', 'production'] 3 r7"), "{output}");
+}
+
+#[test]
 fn files_override_a_plugin_unless_it_is_enabled_after_them() {
     let store = plugin("{'x': 'plugin', 'text': '{{ 6 * 7 }}'} if name == 'web' else {}");
     let files = [

@@ -98,7 +98,7 @@ fn a_file_that_a_task_sets_after_a_command_is_known() {
     project.write("build", "echo theirs >source");
     project.write("source", "ours");
     let plan = plan_and_apply(&project);
-    assert!(plan.contains("+ file live  content \"ours\""), "{plan}");
+    assert!(plan.contains("+ file live  mode") && plan.contains("  +ours\n"), "{plan}");
 }
 
 #[test]

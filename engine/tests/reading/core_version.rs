@@ -249,7 +249,7 @@ fn ansible_playbook_prints_the_version() {
     let project = Project::new(&[("ansible.cfg", "[engine]\nansible_core_version = 2.16.3\n")]);
     let mut command = launcher::engine_as(&project.path("ansible-playbook"));
     let output = launcher::run(command.arg("--version").current_dir(project.path("")), 0);
-    assert_eq!(output.trim(), "ansible-playbook [core 2.16.3] engine");
+    assert_eq!(output.lines().next(), Some("ansible-playbook [core 2.16.3] engine"));
 }
 
 #[test]

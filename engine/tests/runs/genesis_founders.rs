@@ -25,7 +25,7 @@ fn set_hosts(project: &Project, hosts: &[&str]) {
 /// Applies a saved plan, and returns its text.
 fn deploy(project: &Project, options: &str) -> String {
     let plan = project.run(0, &format!("plan -i hosts --out plan.json{options}"));
-    project.run(0, "apply --yes plan.json");
+    project.run(0, &format!("apply --yes plan.json{options}"));
     plan
 }
 
@@ -34,6 +34,27 @@ fn validators(project: &Project, host: &str) -> String {
         serde_json::from_str(&project.lines(&format!("{host}.json")).concat()).unwrap();
     let items = genesis["validators"].as_array().unwrap();
     items.iter().map(|item| item["key"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn started_nodes_have_no_entry_in_the_plan_of_a_join_with_parts() {
+    let (init, _) = SITE.split_once("    - genesis:").unwrap();
+    let site = format!(
+        r#"{init}    - {{genesis: {{path: "{{{{ file }}}}", data: "{{{{ file }}}}.db", state: own}}, register: part}}
+    - genesis:
+        path: "{{{{ file }}}}"
+        data: "{{{{ file }}}}.db"
+        parts: "{{{{ groups.chain | map('extract', hostvars, 'part') | list }}}}"
+"#
+    );
+    let project = Project::new(&[("site.yaml", &site)]);
+    set_hosts(&project, &["a", "b"]);
+    deploy(&project, "");
+    ["a.json.db", "b.json.db"].iter().for_each(|data| project.write(data, "block"));
+    set_hosts(&project, &["a", "b", "c"]);
+    let plan = deploy(&project, "");
+    assert!(plan.lines().all(|line| !line.starts_with(['a', 'b'])), "{plan}");
+    assert_eq!(validators(&project, "c"), "ab");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use memmap2::Mmap;
 use protocol::messages;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, Read, Seek, Write};
 use std::ops::{Deref, Range};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,6 +21,8 @@ pub use crate::compat::large_content::*;
 pub struct LargeContent {
     backing: Arc<Storage>,
     range: Range<usize>,
+    /// True if a file with this content gets holes in place of its blocks of zeros.
+    pub(crate) is_sparse: bool,
 }
 
 enum Storage {
@@ -40,6 +42,22 @@ impl LargeContent {
         writer.finish()
     }
 
+    /// Like [`LargeContent::read`], for the content of a sparse file. Its zeros take no space, here or
+    /// in a file that it is written to.
+    #[doc(hidden)]
+    pub fn read_sparse(mut from: impl Read) -> io::Result<LargeContent> {
+        let Some(mut file) = anonymous_temp_file() else {
+            return Ok(LargeContent { is_sparse: true, ..LargeContent::read(from)? });
+        };
+        let mut chunk = Vec::new();
+        while from.by_ref().take(MAX_IN_MEMORY_BYTES as u64).read_to_end(&mut chunk)? > 0 {
+            append_with_holes(&mut file, &chunk)?;
+            chunk.clear();
+        }
+        let writer = LargeContentWriter { file: Some(file), ..Default::default() };
+        Ok(LargeContent { is_sparse: true, ..writer.finish()? })
+    }
+
     /// Returns a range of the bytes without copying them.
     ///
     /// # Panics
@@ -49,12 +67,13 @@ impl LargeContent {
         LargeContent {
             backing: self.backing.clone(),
             range: self.range.start + range.start..self.range.start + range.end,
+            is_sparse: self.is_sparse,
         }
     }
 
     /// Converts the content to an in-memory vector.
     pub fn into_vec(self) -> Vec<u8> {
-        let LargeContent { backing: storage, range } = self;
+        let LargeContent { backing: storage, range, .. } = self;
         match Arc::try_unwrap(storage) {
             Ok(Storage::Memory(bytes)) if range == (0..bytes.len()) => bytes,
             Ok(storage) => storage.bytes()[range].to_vec(),
@@ -107,7 +126,7 @@ impl PartialEq for LargeContent {
 impl From<Vec<u8>> for LargeContent {
     fn from(bytes: Vec<u8>) -> LargeContent {
         let range = 0..bytes.len();
-        LargeContent { backing: Arc::new(Storage::Memory(bytes)), range }
+        LargeContent { backing: Arc::new(Storage::Memory(bytes)), range, is_sparse: false }
     }
 }
 
@@ -158,7 +177,8 @@ impl LargeContentWriter {
         // SAFETY: A mapped file must not change. This file has no name, was never opened by anyone
         // else, and is not written after this point.
         let mapped = unsafe { Mmap::map(&file)? };
-        Ok(LargeContent { range: 0..mapped.len(), backing: Arc::new(Storage::File(mapped)) })
+        let range = 0..mapped.len();
+        Ok(LargeContent { range, backing: Arc::new(Storage::File(mapped)), is_sparse: false })
     }
 }
 
@@ -182,6 +202,23 @@ impl Write for LargeContentWriter {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
+}
+
+/// Writes `bytes` at the end of a file, with a hole for each block of zeros.
+pub(crate) fn append_with_holes(file: &mut File, bytes: &[u8]) -> io::Result<()> {
+    const ZEROS: [u8; 4096] = [0; 4096];
+    let is_hole = |block: &&[u8]| **block == ZEROS[..block.len()];
+    let mut rest = bytes;
+    while !rest.is_empty() {
+        let hole: usize = rest.chunks(ZEROS.len()).take_while(is_hole).map(<[u8]>::len).sum();
+        file.seek_relative(hole as i64)?;
+        let blocks = rest[hole..].chunks(ZEROS.len()).take_while(|block| !is_hole(block));
+        let (data, after) = rest[hole..].split_at(blocks.map(<[u8]>::len).sum());
+        file.write_all(data)?;
+        rest = after;
+    }
+    let length = file.stream_position()?;
+    file.set_len(length)
 }
 
 /// Creates a temporary file that is deleted when closed, or returns `None` on failure. Tries

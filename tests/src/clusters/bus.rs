@@ -108,11 +108,11 @@ impl Bus {
             let printed =
                 Program::engine(["bus", "permissions"], home, home).run().expect_exit(0).out;
             let (head, worker) = printed.split_once("    {\n      # One for each worker").unwrap();
-            let (worker, tail) = worker.split_once("    }\n").unwrap();
+            let (worker, tail) = worker.split_once("\n    }\n").unwrap();
             let worker_rules: String = bus
                 .authenticated_workers
                 .iter()
-                .map(|name| format!("    {{\n      #{}    }}\n", worker.replace("NAME", name)))
+                .map(|name| format!("    {{\n      #{}\n    }}\n", worker.replace("NAME", name)))
                 .collect();
             std::fs::write(bus.path("rules"), format!("{head}{worker_rules}{tail}")).unwrap();
         } else if !configuration.is_empty() {

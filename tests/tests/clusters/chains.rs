@@ -187,7 +187,7 @@ fn the_loom_playbook_keeps_its_chain() {
     let with_pause = ["-i", &unreachable, "-e", "loom_allow_pause=true"];
     chain.expect_restart(&SURVIVORS, 3, || {
         let run = chain.apply(&with_pause).expect_exit(4);
-        assert!(run.err.contains("non-validator, peers 3"), "{}", run.err);
+        assert!(run.printed().contains("non-validator, peers 3"), "{}", run.printed());
         run
     });
     chain.expect_new_blocks("upgrade again", &SURVIVORS, &genesis);

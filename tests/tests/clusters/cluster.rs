@@ -626,7 +626,7 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
     // Leave open the ports for status queries and for peer connections between the two networks.
     let sites = hosts.partition(4, "9999, 46656").unwrap();
     let direct = cluster.engine(&["plan", "-i", "inventory/loom.yaml"]).expect_exit(4);
-    assert!(direct.err.contains("loom-7"), "{}", direct.err);
+    assert!(direct.printed().contains("loom-7"), "{}", direct.printed());
     let (url, directory) = (bus.url(), bus.path("desk/.config/engine/bus"));
     let bus_options =
         ["--bus", &url, "--bus-folder", directory.to_str().unwrap(), "-i", "inventory/loom.yaml"];

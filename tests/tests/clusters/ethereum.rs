@@ -88,7 +88,7 @@ impl Chain {
             query_all("net_peerCount", &json!([]))
         );
         // The check compares blocks only once, so it would fail while a fork is being resolved.
-        let report = self.system.check(&[]).err;
+        let report = self.system.check(&[]).printed();
         assert_eq!(report.matches("EthereumJS/").count(), count, "{report}");
         assert!(report.contains(&format!(", signer, peers {}, height ", count - 1)), "{report}");
     }

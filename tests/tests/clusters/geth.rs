@@ -242,12 +242,13 @@ fn five_environments_from_one_playbook(environments: Environments) {
     // A ready node that does not sync fails the check, except on the dev network.
     let stalled = environments.check("qa", &[12, 600], &[]).expect_exit(3);
     assert!(
-        stalled.err.contains("geth-1 is not in sync") && !stalled.err.contains("geth-0 is not"),
+        stalled.printed().contains("geth-1 is not in sync")
+            && !stalled.printed().contains("geth-0 is not"),
         "{}",
         stalled.err
     );
     let status = "geth-1: Geth/v1.17.6, full node, peers 1, height 7";
-    assert!(stalled.err.contains(status), "{}", stalled.err);
+    assert!(stalled.printed().contains(status), "{}", stalled.printed());
     let tolerant = ["-e", "geth_max_block_age=900", "-e", "geth_replicas=2"];
     environments.check("qa", &[12, 600], &tolerant).expect_exit(0);
     environments.check("qa", &[12], &[]).expect_exit(3);

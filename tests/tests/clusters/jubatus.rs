@@ -184,7 +184,7 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.write_inventory(3, "");
     cluster.plan(&[], 2);
     cluster.converge(&[]);
-    let report = cluster.check().err;
+    let report = cluster.check().printed();
     for (line, count) in [
         ("jubatus-1.1.1, classifier demo, peers 2, servers with the model 1", 3),
         ("ZooKeeper 3.8.0, leader, clients ", 1),
@@ -195,7 +195,11 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.hosts.sh(0, "! systemctl cat jubavisor");
     (0..3).for_each(|index| cluster.expect_responding(index, &cluster.nodes(3)));
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect_exit(0);
-    assert!(cluster.nodes(3).iter().all(|node| status.err.contains(node)), "{}", status.err);
+    assert!(
+        cluster.nodes(3).iter().all(|node| status.printed().contains(node)),
+        "{}",
+        status.printed()
+    );
 
     // Repeating the guide's manual steps loses nothing.
     let create = "create /jubatus/config/classifier/demo other";
@@ -286,7 +290,11 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     cluster.expect_responding(0, &[]);
     cluster.hosts.sh(0, "systemctl is-active jubaclassifier_proxy");
     let status = cluster.engine(&["apply"], &["playbooks/jubatus/status.yaml"], &[]).expect_exit(0);
-    assert!(!cluster.nodes(3).iter().any(|node| status.err.contains(node)), "{}", status.err);
+    assert!(
+        !cluster.nodes(3).iter().any(|node| status.printed().contains(node)),
+        "{}",
+        status.printed()
+    );
     cluster.converge(&[]);
 
     // A new host joins both the ensemble and the cluster. Every process restarts, and the model
@@ -370,7 +378,11 @@ fn an_apply_fails_if_a_slow_zookeeper_restart_loses_the_model() {
     cluster.write_inventory(1, "    zookeeper_heap: 200m\n");
     let run =
         cluster.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], &[]).expect_exit(3);
-    assert!(run.err.contains("the model of the Jubatus cluster demo is lost"), "{}", run.err);
+    assert!(
+        run.printed().contains("the model of the Jubatus cluster demo is lost"),
+        "{}",
+        run.printed()
+    );
 
     cluster.converge(&[]);
     cluster.expect_responding(0, &cluster.nodes(1));

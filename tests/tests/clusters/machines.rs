@@ -134,7 +134,7 @@ fn virtual_machines_run_loom_and_leave_nothing_behind() {
 
     let first = engine("apply").expect_exit(0);
     assert!(first.out.contains("Machines: 2 to create."), "{}", first.out);
-    assert!(!first.err.contains("Downloading"), "{}", first.err);
+    assert!(!first.printed().contains("Downloading"), "{}", first.printed());
     assert_eq!(ssh("loom-1", "hostname; systemctl is-active loom"), "loom-1\nactive\n");
     let expect_rpc_on_controller = || {
         for port in [16657, 16658] {

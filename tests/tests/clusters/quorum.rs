@@ -228,7 +228,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let other = "sed s/0xE0000000/0xE0000001/ /var/lib/quorum/genesis.json >/tmp/other && ! runuser -u quorum -- geth --datadir /var/lib/quorum/data init /tmp/other 2>&1";
     assert!(cluster.hosts.sh(1, other).contains("incompatible genesis"));
     cluster.hosts.sh(1, "systemctl start quorum");
-    let report = cluster.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0).err;
+    let report = cluster.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0).printed();
     assert_eq!(report.matches(", height ").count(), 3, "{report}");
     assert!(report.contains(", verifier, peers "), "{report}");
     let enodes: Vec<String> = serde_json::from_str(&list).unwrap();

@@ -135,7 +135,7 @@ impl Cluster {
     #[track_caller]
     fn converge_and_check(&self) {
         self.converge(&[]);
-        let report = self.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0).err;
+        let report = self.engine(&["apply", "--yes"], "check.yaml", &[]).expect_exit(0).printed();
         assert!(report.contains(", manager, peers "), "{report}");
         assert_eq!(report.matches(", primary, WAL position ").count(), 1, "{report}");
     }

@@ -50,7 +50,7 @@ const SITE: &str = r#"
       systemd: {name: ssh, state: restarted}
 "#;
 
-/// Returns a function that applies one change of [`SITE`], asserts the exit code and returns stderr.
+/// Returns a function that applies one change of [`SITE`], asserts the exit code and returns the output.
 fn applier(hosts: &Hosts) -> impl Fn(i32, &str) -> String {
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
@@ -63,7 +63,7 @@ fn applier(hosts: &Hosts) -> impl Fn(i32, &str) -> String {
     move |code, change| {
         let change = format!("change={change}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &change];
-        Program::engine(args, directory.path(), directory.path()).run().expect_exit(code).err
+        Program::engine(args, directory.path(), directory.path()).run().expect_exit(code).printed()
     }
 }
 

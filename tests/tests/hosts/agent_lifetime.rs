@@ -31,7 +31,7 @@ fn a_home_on_a_data_disk_can_be_unmounted() {
 
         let tasks = format!("{NODE}\n- mount: {{path: /srv/node, state: unmounted}}");
         let run = host.engine(APPLY, &tasks).expect_exit(0);
-        assert!(run.err.contains("the home of node no longer has"), "{}", run.err);
+        assert!(run.printed().contains("the home of node no longer has"), "{}", run.printed());
         assert_eq!(host.sh("findmnt /srv/node; ls /data"), "key");
     });
 }

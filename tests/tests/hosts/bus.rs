@@ -88,7 +88,7 @@ fn offline_hosts_do_not_stop_the_others() {
     let _online = bus.start_worker("edge-9", &["agent"]);
     let inventory = "all:\n  hosts:\n    edge-[0:9]: {ansible_connection: bus}\n";
     let run = bus.apply(inventory, "    - raw: 'true'\n", &[]).expect_exit(4);
-    assert!(run.err.contains("1 changed, 9 unreachable"), "{}", run.err);
+    assert!(run.printed().contains("1 changed, 9 unreachable"), "{}", run.printed());
 }
 
 #[test]

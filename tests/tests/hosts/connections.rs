@@ -260,7 +260,7 @@ fn chroots_and_containers_are_hosts_too() {
     let calls = std::fs::read_to_string(case.path("calls")).unwrap();
     assert!(calls.starts_with("exec -i -u root web sh -c "), "{calls}");
     let again = case.apply(&inventory, &tasks, &[]).expect_exit(0);
-    assert!(again.err.contains("no changes"), "{}", again.err);
+    assert!(again.printed().contains("no changes"), "{}", again.printed());
 }
 
 /// The systemd units that serve an agent on a socket.

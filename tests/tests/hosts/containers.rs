@@ -58,7 +58,7 @@ fn a_container_stays_until_its_successor_runs() {
         )
         .expect_exit(3);
     assert!(
-        run.err.contains("the network front was restored")
+        run.printed().contains("the network front was restored")
             || run.out.contains("the network front was restored")
     );
     assert_eq!(fixture.sh(inspect_network), names);

@@ -40,7 +40,7 @@ fn root_password_does_not_lock_users_out_of_mariadb() {
                     .contains("is the last account that may manage others"),
                 "{last}: {}{}",
                 run.out,
-                run.err
+                run.printed()
             );
         }
     }

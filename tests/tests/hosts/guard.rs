@@ -142,7 +142,7 @@ fn every_firewall_rolls_back_a_lockout() {
         let firewall = format!("firewall='{firewall}' {extra_vars}");
         let args = ["apply", "--yes", "-i", "hosts.yaml", "-T", "3", "-e", &firewall];
         let run = Program::engine(args, directory.path(), directory.path()).run().expect_exit(code);
-        assert_eq!(code == 3, run.err.contains("and rolled it back"), "{}", run.err);
+        assert_eq!(code == 3, run.printed().contains("and rolled it back"), "{}", run.printed());
         // Open a new connection, because an established one proves nothing about the firewall.
         let new = ["-F", &hosts.ssh_config().display().to_string(), "-S", "none", "node-0", "true"]
             .map(String::from);

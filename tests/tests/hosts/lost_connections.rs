@@ -62,12 +62,12 @@ fn the_command_finishes_and_a_resumed_run_has_its_result() {
 fn the_next_apply_names_the_command_and_how_to_end_it() {
     let site = Site::new(SITE);
     site.apply_and_disconnect(&[], "true").expect_exit(4);
-    let names_command = |run: &Run| run.err.contains("echo began >>/srv/log");
+    let names_command = |run: &Run| run.printed().contains("echo began >>/srv/log");
     // The agent may not have noticed the loss yet.
     let refused = poll_until(|| {
         Some(site.apply(&["--lock-timeout", "0"]).expect_exit(4)).filter(names_command)
     });
-    let refused = refused.expect("a message with the command").err;
+    let refused = refused.expect("a message with the command").printed();
     let kill = refused.split('`').find(|part| part.starts_with("kill ")).expect(&refused);
     site.0.sh(0, kill);
     let has_ended = || !site.0.run(0, "pgrep -f 'echo [b]egan'").unwrap().status.success();

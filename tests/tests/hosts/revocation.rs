@@ -40,8 +40,8 @@ impl<'a> Apply<'a> {
         hosts.sh(index, "echo '# bob' >>/root/.ssh/authorized_keys");
         let mut command = engine_command(&directory, &directory);
         command.args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"]).stdin(Stdio::null());
-        let process =
-            command.stderr(std::fs::File::create(directory.join("log")).unwrap()).spawn().unwrap();
+        let log = std::fs::File::create(directory.join("log")).unwrap();
+        let process = command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
         let apply = Apply { hosts, index, process };
         assert!(
             poll_until(|| hosts.root(index).join("srv/busy").exists().then_some(())).is_some(),
@@ -189,7 +189,7 @@ fn an_ssh_lockout_is_rolled_back_when_the_controller_is_stopped() {
         tests::Program::engine(["plan", "-i", "hosts.yaml"], &directory, &directory)
             .run()
             .expect_exit(0)
-            .err
+            .printed()
     };
     let is_reported = poll_until(|| {
         plan().contains("rolled back: file /etc/ssh/sshd_config.d/typo.conf").then_some(())

@@ -16,10 +16,10 @@ impl Site {
         Site(directory)
     }
 
-    /// Applies the playbook and returns stderr.
+    /// Applies the playbook and returns the output.
     fn apply(&self, more: &[&str]) -> String {
         let args = ["apply", "--yes", "-i", "hosts.yaml"].iter().chain(more);
-        Program::engine(args, self.0.path(), self.0.path()).run().expect_exit(0).err
+        Program::engine(args, self.0.path(), self.0.path()).run().expect_exit(0).printed()
     }
 }
 

@@ -187,7 +187,9 @@ fn a_local_user_needs_roots_part_only_after_using_become() {
     let exit_code = |user: &str, command: &str| {
         let output =
             hosts.run(0, &format!("su {user} -c 'cd /srv; engine {command} -i hosts'")).unwrap();
-        (output.status.code().unwrap(), String::from_utf8_lossy(&output.stderr).into_owned())
+        let printed =
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.code().unwrap(), printed)
     };
     // `plain` cannot use sudo.
     let apply = "apply --yes plain.yaml";

@@ -182,7 +182,7 @@ fn damaged_agent_is_not_started_after_tasks_alter_its_directory() {
         fixture.sh("umount -l .cache/engine; rm /srv/ini");
     }
     fixture.prepare("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
-    let output = fixture.engine(&["apply", "--yes"]).expect_exit(3).err;
+    let output = fixture.engine(&["apply", "--yes"]).expect_exit(3).printed();
     assert!(
         output.contains("could not be transferred to the host: it arrived damaged"),
         "{output}"

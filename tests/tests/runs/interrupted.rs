@@ -171,15 +171,11 @@ impl Fixture<'_> {
     fn interrupt_apply(&self, fault_point: usize) {
         let mut apply = engine_command(self.directory.path(), self.directory.path());
         apply.args(self.apply_args(&[])).env("NO_COLOR", "1");
-        let mut apply = apply
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut lines = BufReader::new(apply.stderr.take().unwrap()).lines();
+        apply.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut apply = apply.spawn().unwrap();
+        let mut lines = BufReader::new(apply.stdout.take().unwrap()).lines();
         let before = lines.by_ref().take(fault_point).map_while(Result::ok).count();
-        // Keep draining stderr, or the process would block.
+        // Keep draining the output, or the process would block.
         let rest = std::thread::spawn(move || lines.map_while(Result::ok).count());
         std::thread::sleep(Duration::from_millis((fault_point * 7 % 5) as u64 * 120));
         let send = |signal: &str| {

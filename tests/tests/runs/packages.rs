@@ -98,7 +98,7 @@ fn package_tasks_that_are_sent_ahead_run_one_after_another() {
         };
         let first = apply().expect_exit(0);
         assert!(
-            first.err.contains("too sour"),
+            first.printed().contains("too sour"),
             "the package's own task reports the cause:\n{}",
             first.err
         );
@@ -321,7 +321,7 @@ fn apt_installs_even_if_its_hook_fails() {
         )
         .run()
         .expect_exit(0);
-        (hosts.sh(0, "cat /srv/told"), applied.err)
+        (hosts.sh(0, "cat /srv/told"), applied.printed())
     };
     // The host's own hook reads its standard input to the end.
     hosts.sh(0, r#"echo 'DPkg::Pre-Invoke { "cat"; };' >/etc/apt/apt.conf.d/99own; rm /srv/repository/x-b_*"#);

@@ -77,7 +77,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
     let mut apply = engine_command(directory.path(), directory.path());
     apply.args(["apply", "--yes", "-i", "hosts.yaml", "-T", "5"]);
     let apply =
-        apply.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        apply.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     wait_until("the long task begins", || {
         (0..3).all(|index| hosts.root(index).join("srv/begun").exists())
     });
@@ -86,7 +86,7 @@ fn reboots_and_lost_connections_leave_no_trace() {
     hosts.sh(1, &hosts.disconnect_command("ubuntu"));
     hosts.unplug(2).unwrap();
     let output = apply.wait_with_output().unwrap();
-    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert_eq!(output.status.code(), Some(4), "{printed}");
     assert!(
         printed.contains("`--resume` continues")
@@ -157,7 +157,7 @@ fn live_run_is_not_resumed() {
         wait_until("the long task begins", || hosts.root(0).join("srv/begun").exists());
         let output = apply(&["--resume"]).expect_exit(4);
         assert!(
-            output.err.contains(
+            output.printed().contains(
                 "the apply that was to be resumed on node-0 has finished in the meantime"
             ),
             "{}",

@@ -35,7 +35,7 @@ impl Fixture {
         let (arguments, directory) =
             (["apply", "--yes", "-i", "hosts.yaml", "site.yaml"], self.directory.path());
         let engine = Program::engine(arguments, directory, directory);
-        engine.with_env("ENGINE_LOG", "run=debug").run().expect_exit(code).err
+        engine.with_env("ENGINE_LOG", "run=debug").run().expect_exit(code).printed()
     }
 
     fn logs(&self) -> [String; 2] {

@@ -91,7 +91,7 @@ fn no_unreviewed_change_is_made_to_packages_or_services() {
     let engine = |args: &[&str]| Program::engine(args, directory.path(), directory.path()).run();
     let plan = || {
         hosts.sh(0, RESET);
-        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0).out
+        engine(&["plan", "-v", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0).out
     };
     let (mut refused, mut allowed) = (0, 0);
     for seed in 0..SEEDS {

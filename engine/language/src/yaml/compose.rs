@@ -41,6 +41,7 @@ struct Composer<'a, 'r, 'b> {
     size: u64,
     /// The number of lines, if the last line has no newline.
     last_line: Option<u64>,
+    is_json: bool,
 }
 
 /// Parses all documents in a source.
@@ -65,6 +66,7 @@ pub(super) fn compose(source: &Source) -> Result<Documents> {
         depth: 0,
         size: 0,
         last_line,
+        is_json: super::json::is_json(source.text()),
     };
     let mut nodes = Vec::new();
     loop {
@@ -113,7 +115,12 @@ impl Composer<'_, '_, '_> {
                 }
                 self.open_anchor(anchor.as_deref(), &location)?;
                 self.count_nodes(1, &location)?;
-                let node = scalar(location, tag.as_deref(), value, style)?;
+                let has_exponent =
+                    self.is_json && style == ScalarStyle::Plain && value.contains(['e', 'E']);
+                let node = match has_exponent.then(|| value.parse()) {
+                    Some(Ok(number)) => Node::new(location, Data::Float(number)),
+                    _ => scalar(location, tag.as_deref(), value, style)?,
+                };
                 Ok(self.close_anchor(anchor, SizedNode { node, size: 1, height: 0 }))
             }
             EventData::SequenceStart { anchor, tag, .. } => {

@@ -1,8 +1,13 @@
-//! Handles a difference between JSON and YAML: JSON escapes characters beyond U+FFFF as surrogate
-//! pairs, which YAML 1.1 does not support.
+//! Handles the differences between JSON and YAML 1.1, which has no surrogate pairs, and reads `1e-05`
+//! as a string.
 
 use serde::de::IgnoredAny;
 use std::borrow::Cow;
+
+/// Returns true if the whole text is a JSON object or array. Ansible reads such a file as JSON.
+pub(super) fn is_json(text: &str) -> bool {
+    text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
+}
 
 /// Rewrites the UTF-16 surrogate pair escapes in JSON as YAML's `\U…` escapes. Other text is
 /// unchanged. Python's `json.dumps` writes all emoji this way (RFC 8259, section 7).
@@ -10,10 +15,7 @@ pub(super) fn join_surrogate_pairs(text: &str) -> Cow<'_, str> {
     let has_surrogates = text.contains("\\ud") || text.contains("\\uD");
     // Backslashes are literal in YAML block and plain scalars, so only text that is entirely JSON
     // can be rewritten.
-    if !has_surrogates
-        || !text.trim_start().starts_with(['{', '['])
-        || serde_json::from_str::<IgnoredAny>(text).is_err()
-    {
+    if !has_surrogates || !is_json(text) {
         return Cow::Borrowed(text);
     }
     let (mut out, mut rest) = (String::with_capacity(text.len()), text);
@@ -50,6 +52,20 @@ fn decode_surrogate_pair(text: &str) -> Option<char> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_exponent_makes_a_number_only_in_json() {
+        let types = |text: &str| {
+            let parsed = crate::yaml::parse(&crate::source::Source::new("x", text)).unwrap();
+            let items = parsed.nodes[0].as_list().unwrap();
+            items.iter().map(|item| item.as_str().is_some()).collect::<Vec<_>>()
+        };
+        assert_eq!(
+            types(r#"[1e-05, 1E+18, 1.5e3, "1e5", true]"#),
+            [false, false, false, true, false]
+        );
+        assert_eq!(types("[1e-05, word]"), [true, true]);
+    }
 
     #[test]
     fn only_json_is_changed() {

@@ -22,13 +22,13 @@ pub(super) struct ResultLine {
     pub(super) text: String,
     /// The task's duration.
     pub(super) elapsed: Duration,
+    pub(super) paint: terminal::paint::Paint,
 }
 
 impl ResultLine {
     /// Formats the result line for `hosts`: status, hosts, task, duration and details.
     pub(super) fn render(&self, hosts: &str) -> String {
-        let time =
-            terminal::paint::Paint::stderr().dim(&format!("{:.1}s", self.elapsed.as_secs_f64()));
+        let time = self.paint.dim(&format!("{:.1}s", self.elapsed.as_secs_f64()));
         format!("{}  {hosts}  {}  {time}{}", self.status_label, self.task, self.text)
     }
 }
@@ -217,6 +217,7 @@ mod tests {
             task: "Copy".into(),
             text: text.into(),
             elapsed: Duration::ZERO,
+            paint: terminal::paint::Paint { colour: false },
         })
     }
 

@@ -25,7 +25,17 @@ impl Fleet {
     /// Reads the variables for a playbook's directory and switches to them. Errors in individual
     /// files and plugins are deferred to `check_variable_files`.
     pub(crate) fn enter_playbook_dir(&self, directory: &Path, vault: &Arc<Vault>) -> Result<()> {
-        let (vars, unreadable) = PlaybookVars::read_deferring_var_errors(directory, vault)?;
+        self.switch_to(directory, PlaybookVars::read_deferring_var_errors(directory, vault)?);
+        Ok(())
+    }
+
+    /// Like `enter_playbook_dir`, for a listing. That uses no host, so it needs no file to be readable.
+    pub(crate) fn enter_dir_to_list(&self, directory: &Path, vault: &Arc<Vault>) -> Result<()> {
+        self.switch_to(directory, PlaybookVars::read_deferring_all_errors(directory, vault)?);
+        Ok(())
+    }
+
+    fn switch_to(&self, directory: &Path, (vars, unreadable): (PlaybookVars, UnreadableVars)) {
         add_base_dir(directory);
         *lock(&self.playbook_files) = Some(PlaybookFiles {
             directory: directory.to_owned(),
@@ -35,7 +45,6 @@ impl Fleet {
         });
         self.update_playbook_vars(&mut write(&self.inventory));
         self.invalidate_caches();
-        Ok(())
     }
 
     /// Runs the vars plugins of the roles that have been loaded since the play started.

@@ -122,6 +122,12 @@ fn all_settings() -> Vec<Setting> {
     SETTINGS.lines().map(setting).collect()
 }
 
+/// Returns the value of the setting with this name, unless it is invalid.
+pub(super) fn value_of(config: &Config, name: &str) -> Option<Value> {
+    let setting = all_settings().into_iter().find(|setting| setting.name == name)?;
+    setting.origin_and_value(config).ok().map(|(_, value)| value)
+}
+
 /// The origin that `ansible-config` shows for a setting that is not set.
 const DEFAULT_ORIGIN: &str = "default";
 

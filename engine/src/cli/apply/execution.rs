@@ -1,7 +1,7 @@
 //! Runs an apply, a destroy or an undo that has been approved.
 
 use super::signals::handle_signals;
-use super::summary::{final_summary, report_allowance_uses, report_deviations, write_html_report};
+use super::summary::{print_summary, report_allowance_uses, report_deviations, write_html_report};
 use super::{Apply, Approval, ApprovedPlan};
 use crate::cli::ansible::callbacks::host_patterns;
 use crate::cli::confirm;
@@ -35,7 +35,7 @@ impl Apply {
         stale: &[String],
     ) -> CommandResult {
         let recorder = Arc::new(Recorder::default());
-        let progress = Arc::new(ProgressDisplay::new(session.verbosity, false));
+        let progress = Arc::new(ProgressDisplay::for_apply(session.verbosity));
         let approval_and_fail_on =
             reviewed.as_ref().map(|reviewed| (reviewed.approval, reviewed.fail_on.clone()));
         let guard = reviewed.map(|reviewed| {
@@ -113,7 +113,7 @@ impl Apply {
         }
         guard.iter().for_each(|guard| report_allowance_uses(guard));
         if outcome.is_ok() || !run.progress.counts().is_empty() {
-            eprint(&final_summary(&run, &progress));
+            print_summary(&run, &progress);
         }
         guard.iter().for_each(|guard| report_deviations(guard));
         if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {

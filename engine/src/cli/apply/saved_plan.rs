@@ -45,7 +45,7 @@ impl Apply {
         for (option, is_given) in [
             ("--prune", self.prune.to_settings().is_some()),
             ("--observe", self.planning.observe),
-            ("--target", !self.target.target.is_empty()),
+            ("--target", !self.target.to_targets().is_empty()),
         ] {
             if is_given {
                 let error =

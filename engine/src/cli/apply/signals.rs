@@ -1,6 +1,6 @@
 //! Handles Ctrl-C and SIGTERM while hosts run tasks.
 
-use super::summary::final_summary;
+use super::summary::print_summary;
 use language::diagnostic::{Diagnostic, EXIT_INTERRUPTED};
 use report::live::ProgressDisplay;
 use run::apply::Run;
@@ -41,7 +41,8 @@ pub(super) async fn handle_signals(
         Ok(()) = tokio::signal::ctrl_c() => eprint(skipped_warning),
     }
     // The terminal may already be closed.
-    eprint(&format!("{signal_message}{}", final_summary(&run, &progress)));
+    eprint(signal_message);
+    print_summary(&run, &progress);
     // Package managers and similar programs still finish.
     remote::unstable::abort(&run.remotes).await;
     std::process::exit(EXIT_INTERRUPTED.into());

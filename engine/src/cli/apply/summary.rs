@@ -14,7 +14,7 @@ use report::resume_hint;
 use run::apply::Run;
 use run::unstable::{has_abandoned_wave, options_of};
 use std::path::Path;
-use terminal::output::eprint;
+use terminal::output::{eprint, print};
 use terminal::paint::Paint;
 
 /// Prints each change that the plan allowed without listing it.
@@ -48,8 +48,9 @@ pub(super) fn report_deviations(guard: &Guard) {
     }
 }
 
-/// Returns the final summary: what was done, what remains, and how to resume.
-pub(super) fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
+/// Prints the errors of tasks, and then the summary: what was done, what remains, and how to resume.
+pub(super) fn print_summary(run: &Run, progress: &ProgressDisplay) {
+    eprint(&progress.failure_report());
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target`, the tasks that were not selected are not unfinished work.
@@ -58,7 +59,7 @@ pub(super) fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
     } else {
         Vec::new()
     };
-    let unfinished = resume_hint::render(&unfinished, Paint::stderr());
+    let unfinished = resume_hint::render(&unfinished, Paint::stdout());
     let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if unfinished.is_empty() => "",
         _ if has_abandoned_wave(run) => {
@@ -72,7 +73,8 @@ pub(super) fn final_summary(run: &Run, progress: &ProgressDisplay) -> String {
     let undeclared = report::plan::leftovers::undeclared_message(&run.undeclared_resources())
         .map(|undeclared| format!("{}\n", terminal::escape::escape_single_line(&undeclared)))
         .unwrap_or_default();
-    format!("{}{undeclared}{unfinished}{hint_text}", progress.finish(&counts))
+    let summary = format!("{}{undeclared}{unfinished}{hint_text}", progress.totals(&counts));
+    print(&terminal::wrap::for_stdout(&summary));
 }
 
 /// Writes the HTML report of an apply, readable only by its owner.

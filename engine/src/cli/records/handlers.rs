@@ -1,6 +1,7 @@
 //! `engine handlers`: lists or discards the handlers that earlier applies left pending.
 
 use crate::cli::exit::CommandResult;
+use crate::cli::setup::options::TextOrJson;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::runtime::runtime;
 use crate::cli::setup::session::Session;
@@ -48,9 +49,8 @@ struct CommonOptions {
     /// Select only the handlers of this project, as shown by `engine handlers list`
     #[arg(long, value_name = "NAME")]
     project: Option<String>,
-    /// Print the output as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    format: TextOrJson,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
     #[command(flatten, next_help_heading = "Connection options")]
@@ -113,7 +113,7 @@ impl Handlers {
                     .hint("run `engine handlers list` to see the names")
             }));
         }
-        if options.json {
+        if options.format.is_json() {
             print_json(&rows.iter().map(Row::to_json).collect::<serde_json::Value>());
         } else if rows.is_empty() && errors.is_empty() {
             print("No handlers are pending.\n");

@@ -2,6 +2,7 @@
 
 use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
+use crate::cli::setup::options::TextOrJson;
 use crate::cli::setup::runtime::runtime;
 use host::ledger::Commit;
 use indexmap::IndexMap;
@@ -26,9 +27,8 @@ pub(in crate::cli) struct History {
     /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN", default_value = "all")]
     pattern: String,
-    /// Print the output as JSON
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    format: TextOrJson,
     #[command(flatten)]
     records: RecordOptions,
 }
@@ -58,7 +58,7 @@ impl History {
                 Err(error) => errors.push(*error),
             }
         }
-        if self.json {
+        if self.format.is_json() {
             print_json(&history_json(&histories))
         } else {
             print(&format_history(&histories, Paint::stdout(), session.verbosity > 0))

@@ -241,6 +241,22 @@ pub(crate) struct ConnectionOptions {
     pub(crate) verbose: u8,
 }
 
+/// The choice between text and JSON.
+#[derive(Debug, Args)]
+pub(crate) struct TextOrJson {
+    /// Output format
+    #[arg(long, value_parser = ["text", "json"], default_value = "text")]
+    format: String,
+    #[arg(long, hide = true, conflicts_with = "format")]
+    json: bool,
+}
+
+impl TextOrJson {
+    pub(crate) fn is_json(&self) -> bool {
+        self.json || self.format == "json"
+    }
+}
+
 /// Options that decide how a plan is made.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct PlanningOptions {
@@ -263,6 +279,19 @@ pub(crate) struct TargetOptions {
     /// Examples: `web-1:/etc/motd`, `web-1:unit nginx.service`.
     #[arg(long, value_name = "HOST[:RESOURCE]", conflicts_with = "limit")]
     pub(crate) target: Vec<String>,
+    /// Run only this role, with its dependencies and handlers (repeatable)
+    ///
+    /// As with `--target`, the other tasks are only planned, so the role can use their results.
+    #[arg(long, value_name = "NAME", conflicts_with = "target")]
+    role: Vec<String>,
+}
+
+impl TargetOptions {
+    /// Returns the selection as values of `--target`, which is how a saved plan stores it.
+    pub(crate) fn to_targets(&self) -> Vec<String> {
+        let of_role = |name| format!("all:{} {name}", run::unstable::ROLE_TARGET);
+        self.role.iter().map(of_role).chain(self.target.iter().cloned()).collect()
+    }
 }
 
 /// Options for removing resources that a project no longer declares.

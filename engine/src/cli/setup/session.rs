@@ -278,8 +278,11 @@ impl Session {
             .collect::<language::diagnostic::Result<Vec<TargetFilter>>>()?;
         let hosts: indexmap::IndexSet<&str> =
             filters.iter().flat_map(|filter| &filter.hosts).map(String::as_str).collect();
-        self.run_options.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
-        self.options.limit.clone_from(&self.run_options.limit);
+        // `--role` goes with any `--limit`.
+        if self.run_options.limit.is_none() {
+            self.run_options.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
+            self.options.limit.clone_from(&self.run_options.limit);
+        }
         self.run_options.is_whole_project = false;
         self.run_options.targets = filters;
         Ok(())

@@ -1,5 +1,6 @@
 //! Lets an editor work on plaintext without it touching the disk: the file lives in a private
-//! in-memory directory that is removed when the editor exits.
+//! in-memory directory that is removed when the editor exits. macOS has no such file system, so it uses
+//! the user's temporary directory.
 
 use language::diagnostic::{Diagnostic, Kind, Result};
 use std::fs;
@@ -80,7 +81,11 @@ fn private_memory_dir() -> Result<tempfile::TempDir> {
             .tempdir_in(parent)
             .ok()
     };
-    let created = candidates.iter().filter(|p| is_in_memory(p)).find_map(create_in);
+    let created = if cfg!(target_os = "macos") {
+        create_in(&std::env::temp_dir())
+    } else {
+        candidates.iter().filter(|p| is_in_memory(p)).find_map(create_in)
+    };
     created.ok_or_else(|| {
         let error = Diagnostic::new(
             Kind::System,

@@ -15,7 +15,7 @@ pub(super) struct Encrypt {
     files: Vec<PathBuf>,
     /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input
     /// file
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "out", alias = "output", value_name = "FILE")]
     output: Option<PathBuf>,
 }
 

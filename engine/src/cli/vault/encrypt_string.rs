@@ -27,7 +27,7 @@ pub(super) struct EncryptString {
     #[arg(short, long)]
     prompt: bool,
     /// Write to this file instead of stdout
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "out", alias = "output", value_name = "FILE")]
     output: Option<PathBuf>,
 }
 

@@ -1,11 +1,12 @@
 //! `engine vault rekey`.
 
-use super::{decryption_secrets, new_password, read_encrypted, write};
+use super::inline::Decrypted;
+use super::{decryption_secrets, new_password, write_encrypted};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::VaultOptions;
 use crate::cli::setup::passwords::prompt_password;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
-use language::vault::{DEFAULT_ID, PasswordSource, VaultPassword, encrypt, read_passwords};
+use language::vault::{DEFAULT_ID, PasswordSource, VaultPassword, read_passwords};
 use std::path::PathBuf;
 
 /// Arguments of `engine vault rekey`.
@@ -30,12 +31,11 @@ impl Rekey {
         let mut plaintexts = Vec::new();
         // Decrypt all files before changing any.
         for file in &self.files {
-            let (text, location) = read_encrypted(file)?;
-            plaintexts.push((file, vault.decrypt(&text, &location)?));
+            plaintexts.push((file, Decrypted::read(file, &vault)?));
         }
         let secret = self.new_secret()?;
-        for (file, bytes) in plaintexts {
-            write(file, encrypt(&bytes, &secret)?.as_bytes())?;
+        for (file, content) in plaintexts {
+            write_encrypted(file, &content.encrypt(&secret)?)?;
         }
         Ok(EXIT_DONE)
     }

@@ -1,6 +1,7 @@
 //! `engine vault view`.
 
-use super::{decryption_secrets, files_or_stdin, read_encrypted, write};
+use super::inline::Decrypted;
+use super::{decryption_secrets, files_or_stdin, write};
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::options::VaultOptions;
 use language::diagnostic::EXIT_DONE;
@@ -19,8 +20,7 @@ impl View {
     pub(super) fn run(&self) -> CommandResult {
         let vault = decryption_secrets(&self.vault)?;
         for file in files_or_stdin(&self.files) {
-            let (text, location) = read_encrypted(&file)?;
-            write(Path::new("-"), &vault.decrypt(&text, &location)?)?;
+            write(Path::new("-"), &Decrypted::read(&file, &vault)?.plaintext())?;
         }
         Ok(EXIT_DONE)
     }

@@ -63,9 +63,9 @@ impl Connection {
         let has_explicit_address = address.is_some();
         let address = address.unwrap_or_else(|| "unix:///var/run/docker.sock".into());
         // As in Ansible, the path is absolute even with only two slashes, which Molecule relies on.
-        let address = match address.strip_prefix("unix://") {
-            Some(path) if !path.starts_with('/') => format!("unix:///{path}"),
-            _ => address,
+        let address = match address.trim_start_matches("http+").strip_prefix("unix://") {
+            Some(path) => format!("unix:///{}", path.trim_start_matches('/')),
+            None => address,
         };
         let cert_dir = non_empty_variable("DOCKER_CERT_PATH").map(PathBuf::from);
         let cert_file = |name: &str| cert_dir.as_ref().map(|f| f.join(name));
@@ -321,6 +321,7 @@ mod tests {
         assert_eq!(engine("far", "").unwrap(), ("tcp://far:2376".to_string(), true));
         assert_eq!(engine("far", "tcp://near:1").unwrap(), ("tcp://near:1".to_string(), false));
         assert_eq!(engine("", "unix://run/d.sock").unwrap().0, "unix:///run/d.sock");
+        assert_eq!(engine("", "http+unix://run/d.sock").unwrap().0, "unix:///run/d.sock");
         assert_eq!(engine("default", "").unwrap().0, "unix:///var/run/docker.sock");
         assert!(
             matches!(engine("gone", ""), Err(ModuleError::Failed(failure)) if failure.message.contains("\"gone\""))

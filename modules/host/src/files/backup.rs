@@ -10,9 +10,8 @@ use crate::state_files::private_directory::PrivateDirectory;
 use formats::calendar::CivilTime;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
-use std::fs::OpenOptions;
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::SystemTime;
@@ -67,6 +66,7 @@ impl Files<'_> {
             times: (Some(stat.times.0), Some(stat.times.1)),
             in_place: false,
             flags: None,
+            is_sparse: false,
         };
         self.adjust_for_unprivileged_user(&resolved, &mut attributes, &DesiredPath::default());
         if self.host.live {
@@ -145,6 +145,18 @@ impl Files<'_> {
     /// # Errors
     /// Fails if the validator exits with a non-zero code, or `validate` contains no `%s`.
     pub fn validate(&mut self, content: &[u8], validate: &str) -> Result<(), ModuleError> {
+        self.validate_as(Path::new("validate"), 0o600, content, validate)
+    }
+
+    /// Like [`Files::validate`], with the file name of `destination` and this mode. A validator may
+    /// need the extension, or execute the file.
+    pub(crate) fn validate_as(
+        &mut self,
+        destination: &Path,
+        mode: u32,
+        content: &[u8],
+        validate: &str,
+    ) -> Result<(), ModuleError> {
         if !validate.contains("%s") {
             return Err(Failure::new(format!(
                 "`validate` must contain %s, a placeholder for the file to check: {validate}"
@@ -155,14 +167,12 @@ impl Files<'_> {
         let argv = split_words(validate).map_err(|why| {
             ModuleError::failed(format!("Invalid command syntax of `validate`: {why}: {validate}"))
         })?;
-        let directory = PrivateDirectory::new()?;
-        let file = directory.path().join("validate");
-        let written = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&file)
-            .and_then(|mut new| new.write_all(content));
+        let directory = PrivateDirectory::for_programs()?;
+        let file = directory.path().join(destination.file_name().unwrap_or("validate".as_ref()));
+        // The validator runs as the file's owner, who may not be its final owner.
+        let permissions = Permissions::from_mode(mode & 0o777 | 0o400);
+        let written =
+            fs::write(&file, content).and_then(|()| fs::set_permissions(&file, permissions));
         written.map_err(|e| io_failure("write", &file, &e))?;
         let file_path = file.display().to_string();
         let command = Command::new(argv.iter().map(|word| word.replace("%s", &file_path)));

@@ -32,6 +32,8 @@ pub(super) struct Attributes {
     pub(super) in_place: bool,
     /// The `chattr` attributes.
     pub(super) flags: Option<ChattrFlags>,
+    /// If true, new content gets holes in place of its blocks of zeros.
+    pub(super) is_sparse: bool,
 }
 
 /// Builds the error for a failed file operation, with the action, the OS error and a hint.
@@ -310,7 +312,11 @@ pub(super) fn replace(
 ) -> io::Result<()> {
     let (directory, name) = split_path(path);
     let mut temporary = TemporaryFile::create_in(directory, &name)?;
-    temporary.file.write_all(content)?;
+    if attributes.is_sparse {
+        crate::large_content::append_with_holes(&mut temporary.file, content)?;
+    } else {
+        temporary.file.write_all(content)?;
+    }
     move_into_place(temporary, path, attributes, xattrs)
 }
 

@@ -42,7 +42,7 @@ impl Packages<'_> {
         self.remove_stale_pacman_lock(manager)?;
         let is_removal = wanted == PackageState::Absent;
         let mut requests = Vec::new();
-        for name in names {
+        for name in &self.expand_groups(program, names, is_removal)? {
             let request = self.read_request(program, name)?;
             self.host.declare_resource(super::PACKAGE_KIND, &request.package, is_removal);
             requests.push(request);
@@ -59,8 +59,17 @@ impl Packages<'_> {
             if is_removal { request.removal_argument(manager) } else { &request.written }.to_owned()
         };
         let arguments: Vec<String> = pending.iter().map(argument).collect();
-        let command = program.command(program.subcommand_args(wanted, &arguments));
-        let Some(output) = self.host.run_mutating(&command.uninterruptible())? else {
+        // pacman installs files with a separate operation.
+        let (files, others): (Vec<String>, Vec<String>) =
+            arguments.iter().cloned().partition(|name| requests::is_pacman_file(manager, name));
+        let mut result = None;
+        for names in [others, files].iter().filter(|names| !names.is_empty()) {
+            if result.as_ref().is_none_or(|output| program.succeeded(output)) {
+                let command = program.command(program.subcommand_args(wanted, names));
+                result = self.host.run_mutating(&command.uninterruptible())?;
+            }
+        }
+        let Some(output) = result else {
             for request in pending.iter().filter(|_| !is_removal) {
                 self.plan_constraint(manager, request);
             }
@@ -114,7 +123,11 @@ impl Packages<'_> {
         let mut resolved = Vec::new();
         if requests.iter().any(needs_resolving) {
             // The names are resolved together, because one version may depend on another.
-            let names: Vec<_> = requests.iter().map(|request| request.written.clone()).collect();
+            let (files, others): (Vec<_>, Vec<_>) = requests
+                .iter()
+                .map(|request| request.written.clone())
+                .partition(|name| requests::is_pacman_file(program.manager, name));
+            let names = if others.is_empty() { files } else { others };
             match self.simulate_with_manager(program, program.subcommand_args(wanted, &names))? {
                 Ok(steps) => resolved = steps,
                 Err(failure) if requests.iter().all(|request| request.is_satisfied) => {
@@ -414,11 +427,13 @@ impl PackageManagerCli {
     /// Returns the subcommand, its options (`of_command`) and the names that put packages into the
     /// desired state.
     pub(super) fn subcommand_args(&self, wanted: PackageState, names: &[String]) -> Vec<String> {
+        let has_files = names.iter().any(|name| requests::is_pacman_file(self.manager, name));
         let subcommand: &[&str] = match (self.manager, wanted) {
             (PackageManager::Apk, PackageState::Absent) => &["del"],
             (PackageManager::Apk, PackageState::Latest) => &["add", "--upgrade"],
             (PackageManager::Apk, PackageState::Present) => &["add"],
             (PackageManager::Pacman, PackageState::Absent) => &["-R", "--noprogressbar"],
+            (PackageManager::Pacman, _) if has_files => &["-U", "--needed", "--noprogressbar"],
             (PackageManager::Pacman, _) => &["-S", "--needed", "--noprogressbar"],
             (_, PackageState::Absent) => &["remove"],
             (_, PackageState::Present | PackageState::Latest) => &["install"],

@@ -7,6 +7,7 @@ pub mod dumps;
 pub mod effects;
 pub mod environment;
 pub mod external_program;
+mod filter;
 mod inputs;
 pub(crate) mod observe;
 pub mod prompts;

@@ -24,6 +24,12 @@ impl PrivateDirectory {
         PrivateDirectory::create_in(&std::env::temp_dir())
     }
 
+    /// Like [`PrivateDirectory::new`], for large files. It prefers `/var/tmp`, because `/tmp` is often
+    /// in memory.
+    pub(crate) fn on_disk() -> Result<PrivateDirectory, ModuleError> {
+        PrivateDirectory::create_in(Path::new("/var/tmp")).or_else(|_| PrivateDirectory::new())
+    }
+
     /// Creates a private temporary directory, if possible on a file system that allows executing
     /// programs.
     ///

@@ -7,6 +7,7 @@ use crate::files::edit::lines;
 use crate::files::edit::lines::Lines;
 use crate::files::encoding;
 use crate::files::{Content, DesiredPath, Entry, FileKind};
+use crate::overlay::AssumedAttributes;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
@@ -584,7 +585,14 @@ impl Mounts<'_> {
                     || self.host.has_planned_signatures(&line.source)
             }
         };
-        self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))
+        self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))?;
+        // Even an empty file system brings its own root directory.
+        let resolved = self.host.files().resolve_symlinks(path)?;
+        if let Some(Some(node)) = self.host.overlay.nodes.get_mut(&resolved) {
+            let by = cause;
+            node.supposed = Some(AssumedAttributes { by, mode: true, owner: true, group: true });
+        }
+        Ok(())
     }
 
     /// Runs a modifying command, except in a plan, and fails with the message `error_context` if it

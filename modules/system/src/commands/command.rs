@@ -408,6 +408,9 @@ pub(crate) fn output_fields(output: &Output, strip: bool) -> Map {
         let text = if strip { text.trim_end_matches(['\r', '\n']) } else { &text };
         returns.insert(Value::str(name), text.into());
     }
+    if output.cut {
+        returns.insert(Value::str("output_truncated"), true.into());
+    }
     returns
 }
 

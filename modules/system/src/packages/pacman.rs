@@ -184,7 +184,10 @@ esac
                 "the plan is what happens, once: {args}"
             );
             let call_log = harness.read("other/said").unwrap();
-            let done: Vec<&str> = call_log.lines().filter(|line| !line.contains("-Q")).collect();
+            let done: Vec<&str> = call_log
+                .lines()
+                .filter(|line| !line.contains("-Q") && !line.starts_with("-Sg"))
+                .collect();
             (changes[0].clone(), done.join("; "))
         };
         let expect = |changes: &str, call_log: &str| (changes.to_string(), call_log.to_string());

@@ -100,13 +100,8 @@ fn run(
         .args(verb)
         .arg("-i")
         .arg(hosts.directory().join("inventory.yaml"));
-    let output = command
-        .arg(playbook)
-        .env("HOME", home)
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .output()?;
-    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    let output = command.arg(playbook).env("HOME", home).stdin(Stdio::null()).output()?;
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     if !output.status.success() {
         return Err(format!("{command:?} failed:\n{printed}").into());
     }

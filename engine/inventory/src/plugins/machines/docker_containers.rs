@@ -58,8 +58,10 @@ impl Connection {
         let default_timeout =
             options.environment.get("DOCKER_TIMEOUT").and_then(|text| text.parse().ok());
         Ok(Connection {
-            address: text(&["docker_host", "docker_url"], "DOCKER_HOST")?
-                .unwrap_or_else(|| "unix:///var/run/docker.sock".into()),
+            address: text(&["docker_host", "docker_url"], "DOCKER_HOST")?.map_or_else(
+                || "unix:///var/run/docker.sock".into(),
+                |address| address.replace("http+unix://", "unix:///"),
+            ),
             version: text(&["api_version", "docker_api_version"], "DOCKER_API_VERSION")?
                 .unwrap_or_else(|| "auto".into()),
             timeout: options.number("timeout", default_timeout.unwrap_or(60))?,

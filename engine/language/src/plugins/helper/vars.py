@@ -20,6 +20,7 @@ trusted_templates: set[str] = set()
 class Entity:
     def __init__(self, name: str) -> None:
         self.name = name
+        self.vars: dict[str, Any] = {}
 
     def get_name(self) -> str:
         return self.name
@@ -28,14 +29,48 @@ class Entity:
 
 
 class Group(Entity):
-    pass
+    def __init__(self, name: str) -> None:
+        super().__init__(name)
+        self.hosts: list[Host] = []
+        self.parent_groups: list[Group] = []
+        self.child_groups: list[Group] = []
+
+    @property
+    def depth(self) -> int:
+        return max((parent.depth + 1 for parent in self.parent_groups), default=0)
+
+    def get_ancestors(self) -> set[Group]:
+        return set(self.parent_groups).union(*(parent.get_ancestors() for parent in self.parent_groups))
+
+    def get_descendants(self) -> set[Group]:
+        return set(self.child_groups).union(*(child.get_descendants() for child in self.child_groups))
+
+    def get_hosts(self) -> list[Host]:
+        return list(dict.fromkeys(self.hosts + [host for child in self.child_groups for host in child.get_hosts()]))
+
+    def get_vars(self) -> dict[str, Any]:
+        return dict(self.vars)
+
+    def add_child_group(self, child: Group) -> None:
+        self.child_groups.append(child)
+        child.parent_groups.append(self)
+
+    def add_host(self, host: Host) -> None:
+        self.hosts.append(host)
+        host.groups += [group for group in [*self.get_ancestors(), self] if group not in host.groups]
 
 
 class Host(Entity):
-    groups: list[Group]
+    def __init__(self, name: str) -> None:
+        super().__init__(name)
+        self.groups: list[Group] = []
 
     def get_groups(self) -> list[Group]:
         return self.groups
+
+
+# The linked hosts and groups by kind and name.
+inventory: dict[str, dict[str, Any]] = {}
 
 
 class BaseVarsPlugin:
@@ -103,16 +138,36 @@ def plugin_of(module: types.ModuleType) -> Any:
     return loader.get(plugin_name(loader, module.__file__))
 
 
+def link_inventory(description: dict[str, Any]) -> None:
+    from ansible.inventory.group import Group
+    from ansible.inventory.host import Host
+    groups = inventory['groups'] = {name: Group(name) for name in description['groups']}
+    hosts = inventory['hosts'] = {name: Host(name) for name in description['hosts']}
+    for name, variables in description['hosts'].items():
+        hosts[name].vars = variables
+    for name, fields in description['groups'].items():
+        groups[name].vars, groups[name].priority = fields['vars'], fields['priority']
+        for child in fields['children']:
+            groups[name].add_child_group(groups[child])
+    for name, group in groups.items():
+        if name != 'all' and not group.parent_groups:
+            groups['all'].add_child_group(group)
+    # A host takes its groups' ancestors when it is added, so hosts come last.
+    for name, fields in description['groups'].items():
+        for host in fields['hosts']:
+            groups[name].add_host(hosts[host])
+    for host in hosts.values():
+        if len(host.groups) < 2:
+            groups['ungrouped'].add_host(host)
+
+
 def entity_of(description: dict[str, Any]) -> Any:
-    from ansible.inventory import group, host
-    is_host = 'groups' in description
-    entity = (host.Host if is_host else group.Group)(description['name'])
-    entity.vars = description['vars']
-    if is_host:
-        entity.groups = [entity_of(member) for member in description['groups']]
-    else:
-        entity.hosts = [host.Host(name) for name in description.get('hosts', [])]
-    return entity
+    from ansible.inventory.host import Host
+    name = description['name']
+    if name not in inventory[description['kind']]:
+        implicit_localhost = inventory['hosts'][name] = Host(name)
+        implicit_localhost.groups = [inventory['groups']['all']]
+    return inventory[description['kind']][name]
 
 
 def is_trusted(text: str) -> bool:
@@ -126,6 +181,8 @@ def is_trusted(text: str) -> bool:
 
 def get_vars(module: types.ModuleType, query: dict[str, Any]) -> dict[str, Any]:
     """Returns a plugin's variables for one host or group, and the strings in them that are templates."""
+    if 'inventory' in query['entity']:
+        link_inventory(query['entity']['inventory'])
     BaseVarsPlugin._config_file = query['config_file']
     plugin = plugin_of(module)
     stage = plugin.get_option('stage') if hasattr(plugin, 'has_option') and plugin.has_option('stage') else None

@@ -32,6 +32,7 @@ pub(crate) async fn genesis(
     let group = args.get("founders").filter(|group| **group != Value::Null);
     let is_known = args.values().all(|value| value.first_unknown().is_none());
     let Some(group) = group.filter(|_| is_known).map(|group| group.reveal().to_string()) else {
+        let args = with_own_part_if_started(ctx, scope, args).await?;
         return run_module(ctx, scope, "genesis", args).await;
     };
     if ["parts", "part"].iter().any(|name| args.contains_key(*name))
@@ -47,7 +48,7 @@ pub(crate) async fn genesis(
         return Err(too_early_error());
     }
     let mut unknown = None;
-    if args.get("replace").is_none_or(|flag| bool::from_value(flag) != Ok(true)) {
+    if !replaces(&args) {
         let others = founders.iter().chain(&ctx.batch.instance.batch).map(String::as_str);
         for host in IndexSet::<&str>::from_iter(std::iter::once(ctx.host).chain(others)) {
             match ask(ctx, scope, host, "agreed").await? {
@@ -77,6 +78,43 @@ pub(crate) async fn genesis(
     run_module(ctx, scope, "genesis", args).await
 }
 
+/// Replaces unknown `parts` with the node's own result if it has started. It then keeps its genesis
+/// whatever the others generate, and the plan can say so.
+async fn with_own_part_if_started(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    mut args: Map,
+) -> Result<Map> {
+    let is_unknown = |value: &Value| value.first_unknown().is_some();
+    let only_parts_are_unknown = args.get("parts").is_some_and(is_unknown)
+        && args.values().filter(|value| is_unknown(value)).count() == 1;
+    if !only_parts_are_unknown || !args.contains_key("data") || replaces(&args) {
+        return Ok(args);
+    }
+    if !ctx.start().await {
+        return Err(too_early_error());
+    }
+    let mut question = args.clone();
+    question.shift_remove("parts");
+    question.insert("state".into(), "own".into());
+    let answer = inspection::ask(ctx, &target_of(ctx, scope)?, "genesis", question).await;
+    if let Ok(own) = answer.map(|response| response.returns)
+        && own.get("agreed_text").and_then(Value::as_str).is_some()
+    {
+        args.insert("parts".into(), Value::list([Value::from(own)]));
+    }
+    Ok(args)
+}
+
+fn replaces(args: &Map) -> bool {
+    args.get("replace").is_some_and(|flag| bool::from_value(flag) == Ok(true))
+}
+
+fn target_of(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
+    let options = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
+    Ok(Target { connection: options.connection()?, user: options.become_user()?, delegate: None })
+}
+
 fn missing_founder(host: &str, reason: &str) -> ActionResult {
     let error =
         Diagnostic::input(format!("a new genesis needs every founder, and {host} gives no part"));
@@ -103,9 +141,7 @@ async fn ask(ctx: &TaskContext<'_>, scope: &HostScope, host: &str, which: &str) 
         return Ok(Answer::Unknown(cause.to_owned()));
     }
     args.insert("_survey".into(), which.into());
-    let options = ConnectionOptions::new(ctx.run, &scope, &scope, ctx.inherited);
-    let target =
-        Target { connection: options.connection()?, user: options.become_user()?, delegate: None };
+    let target = target_of(ctx, &scope)?;
     let unknown = || Answer::Unknown("the founders' files".to_owned());
     Ok(match inspection::ask(ctx, &target, "genesis", args).await {
         Err(error) if error.kind == Kind::NoUser && !ctx.run.mode.is_apply() => unknown(),

@@ -14,8 +14,9 @@ impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if
     /// there is no limit, as for every handler.
     pub(crate) fn targeted_resources(&self) -> Option<Vec<ResourcePattern>> {
+        let role = self.inherited.role.as_deref();
         // A handler reacts to a requested change, so it always runs.
-        if self.task_info.handler { None } else { targeted_resources(self.run, self.host) }
+        if self.task_info.handler { None } else { targeted_resources(self.run, self.host, role) }
     }
 
     /// Returns the resources that `--target` selects on the host that runs the task, which may be a
@@ -23,7 +24,7 @@ impl TaskContext<'_> {
     pub(crate) fn targeted_resources_on(&self, target: &Target) -> Option<Vec<ResourcePattern>> {
         let host_resources = self.targeted_resources()?;
         Some(target.delegate.as_ref().map_or(host_resources, |delegate| {
-            targeted_resources(self.run, delegate).unwrap_or_default()
+            targeted_resources(self.run, delegate, None).unwrap_or_default()
         }))
     }
 

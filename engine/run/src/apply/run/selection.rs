@@ -2,6 +2,7 @@
 //! tasks are only planned, so that their results are available to later tasks.
 
 use super::Run;
+use crate::vars::RoleInstance;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
@@ -53,6 +54,9 @@ impl TargetFilter {
     }
 }
 
+/// The kind of a target that selects the tasks of a role, as `--role` does.
+pub const ROLE_TARGET: &str = "tasks-of";
+
 /// Tracks what the options that select part of a run have matched, so that an option that matches
 /// nothing can be reported at the end.
 pub(crate) struct SelectionState {
@@ -68,9 +72,13 @@ impl SelectionState {
     }
 }
 
-/// Returns the resources that `--target` (`settings.aims`) limits the run to on a host, or `None`
-/// if there is no limit.
-pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<ResourcePattern>> {
+/// Returns the resources that `--target` limits a task of `role` to on a host, or `None` if there is
+/// no limit.
+pub(crate) fn targeted_resources(
+    run: &Run,
+    host: &str,
+    role: Option<&RoleInstance>,
+) -> Option<Vec<ResourcePattern>> {
     if run.options.targets.is_empty() {
         return None;
     }
@@ -83,7 +91,20 @@ pub(crate) fn targeted_resources(run: &Run, host: &str) -> Option<Vec<ResourcePa
     if host_filters.iter().any(|filter| filter.resource.is_none()) {
         return None;
     }
-    Some(host_filters.into_iter().filter_map(|filter| filter.resource.clone()).collect())
+    let (roles, resources): (Vec<_>, _) = host_filters
+        .into_iter()
+        .filter_map(|filter| filter.resource.clone())
+        .partition(|resource| resource.kind == ROLE_TARGET);
+    let is_in_role = |wanted: &ResourcePattern| {
+        std::iter::successors(role, |role| role.parent.as_deref())
+            .any(|role| role.name == wanted.name || role.role.name == wanted.name)
+    };
+    let matched: Vec<_> = roles.into_iter().filter(is_in_role).collect();
+    if matched.is_empty() {
+        return Some(resources);
+    }
+    lock(&run.selection.matched_targets).extend(matched);
+    None
 }
 
 impl Run {
@@ -95,6 +116,10 @@ impl Run {
             filter.resource.as_ref().is_some_and(|resource| !matched.contains(resource))
                 && !filter.hosts.iter().any(|host| self.progress.has_failed(host))
         })?;
+        if let Some(role) = filter.resource.as_ref().filter(|target| target.kind == ROLE_TARGET) {
+            let summary = format!("`--role {}`: no selected host has this role", role.name);
+            return Some(Diagnostic::input(summary));
+        }
         let error = Diagnostic::input(format!(
             "`--target {}`: no task on {} manages this resource",
             filter.text,

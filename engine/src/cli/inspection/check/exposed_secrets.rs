@@ -1,4 +1,4 @@
-//! Finds encrypted values that the project also contains in clear.
+//! Finds encrypted values that the project also contains in clear, or that a new password has missed.
 //!
 //! Only `engine check` reports them. In a plan or a diff, the warning would be published, and would
 //! tell its readers where to look.
@@ -6,7 +6,7 @@
 use language::diagnostic::Diagnostic;
 use language::files::inputs;
 use language::source::Source;
-use language::vault::Vault;
+use language::vault::{DEFAULT_ID, Vault};
 use language::yaml::{self, Data, Node};
 use std::sync::Arc;
 
@@ -18,11 +18,12 @@ pub(super) fn warnings(vault: &Vault) -> Vec<Diagnostic> {
     // The check has reported the files that cannot be read.
     let sources: Vec<Source> =
         inputs::recorded_digests().keys().filter_map(|path| vault.read_source(path).ok()).collect();
-    let mut secrets = Vec::new();
+    let (mut secrets, mut missed) = (Vec::new(), Vec::new());
     for source in sources.iter().filter(|it| it.is_secret() || it.text().contains("!vault")) {
         // A file that is not YAML defines no variables.
         for document in yaml::parse(source).iter().flat_map(|documents| &documents.nodes) {
             collect_secrets(document, "", vault, &mut secrets);
+            collect_missed(document, vault, &mut missed);
         }
     }
     let warning = |(name, value, defined_in): (String, Arc<str>, Source)| {
@@ -36,7 +37,25 @@ pub(super) fn warnings(vault: &Vault) -> Vec<Diagnostic> {
             .note(format!("it is defined in {}", defined_in.path().display()));
         Some(warning.hint("choose another value, or do not encrypt it if it is not secret"))
     };
-    secrets.into_iter().filter_map(warning).collect()
+    secrets.into_iter().filter_map(warning).chain(missed).collect()
+}
+
+/// Appends a warning for each `!vault` value that the password for its vault ID does not open.
+fn collect_missed(node: &Node, vault: &Vault, warnings: &mut Vec<Diagnostic>) {
+    if let Data::Vault(text) = node.data() {
+        let id = Vault::id_of(text).unwrap_or_else(|| DEFAULT_ID.to_owned());
+        if vault.passwords().iter().any(|password| password.id == id)
+            && vault.decrypt(text, node.place()).is_err()
+        {
+            let warning = Diagnostic::input("the vault password does not open this value");
+            let hint = "if the password has changed, pass this file to `engine vault rekey`";
+            warnings.push(warning.at(node.place()).hint(hint));
+        }
+    }
+    let values = node.as_map().into_iter().flatten().map(|(_, value)| value);
+    for child in values.chain(node.as_list().into_iter().flatten()) {
+        collect_missed(child, vault, warnings);
+    }
 }
 
 /// Appends the encrypted strings below a node, with the names and files of their variables.

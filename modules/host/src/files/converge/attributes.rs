@@ -4,6 +4,7 @@
 use crate::files::attributes::path_info::format_mode;
 use crate::files::metadata::setgid::{SETGID, is_root_or_member};
 use crate::files::system::Attributes;
+use crate::files::{Content, Entry};
 use crate::files::{DesiredPath, FileKind, Files, Mode, Stat, system};
 use protocol::arguments::FromValue;
 use protocol::change::Change;
@@ -65,7 +66,10 @@ impl Files<'_> {
                 .is_some_and(|setting| bool::from_value(&Value::from(setting)).unwrap_or(false))
         };
         let in_place = desired.in_place.unwrap_or_else(unsafe_writes_default);
-        let mut attributes = Attributes { uid, gid, mode, times: desired.times, in_place, flags };
+        let is_sparse =
+            matches!(&desired.entry, Some(Entry::File(Content::Bytes(bytes))) if bytes.is_sparse);
+        let mut attributes =
+            Attributes { uid, gid, mode, times: desired.times, in_place, flags, is_sparse };
         match before {
             None => self.inherit_from_parent(resolved, kind, desired, &mut attributes),
             Some(stat) if is_directory && self.host.metadata().keeps_setgid => {

@@ -273,6 +273,7 @@ impl Files<'_> {
             times: (None, None),
             in_place: false,
             flags: None,
+            is_sparse: false,
         };
         Ok(vec![FileStep { resolved, change, operation: StepAction::Remove, attributes }])
     }

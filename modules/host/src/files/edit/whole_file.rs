@@ -42,7 +42,7 @@ impl Host {
     ) -> Result<Option<PathBuf>, ModuleError> {
         let backup_path =
             match (backup || validate.is_some()) && self.content_differs(path, &content)? {
-                true => self.validate_and_back_up(path, &content, backup, validate)?,
+                true => self.validate_and_back_up(path, &content, &desired, backup, validate)?,
                 false => None,
             };
         self.files()
@@ -156,6 +156,7 @@ impl Host {
         &mut self,
         path: &Path,
         content: &Content,
+        desired: &DesiredPath,
         backup: bool,
         validate: Option<&str>,
     ) -> Result<Option<PathBuf>, ModuleError> {
@@ -164,7 +165,9 @@ impl Host {
                 Content::Bytes(bytes) => bytes.clone(),
                 Content::Blob(hash) => self.fetch_content(hash)?,
             };
-            self.files().validate(&bytes, validate)?;
+            let current = self.files().stat_followed(path)?.map_or(0o644, |stat| stat.mode);
+            let mode = desired.mode.as_ref().map_or(current, |it| it.apply(current, false, 0o022));
+            self.files().validate_as(path, mode, &bytes, validate)?;
             self.forget_recent_paths();
         }
         if backup && self.files().stat_followed(path)?.is_some() {

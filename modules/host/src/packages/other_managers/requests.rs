@@ -35,7 +35,7 @@ impl Request {
 
     /// Returns true if the manager may replace even a version that meets the constraint.
     pub(super) fn may_replace(&self, wanted: PackageState) -> bool {
-        let is_file = self.written != self.spec;
+        let is_file = !self.written.ends_with(&self.spec);
         wanted == PackageState::Latest || is_file || self.spec.contains('@')
     }
 
@@ -66,10 +66,50 @@ fn is_package_file(manager: PackageManager, name: &str) -> bool {
         (manager, extension),
         (PackageManager::Apk, Some("apk")) | (PackageManager::Zypper, Some("rpm"))
     );
-    is_package && !name.contains("://")
+    is_package && !name.contains("://") || is_pacman_file(manager, name)
+}
+
+pub(super) fn is_pacman_file(manager: PackageManager, name: &str) -> bool {
+    manager == PackageManager::Pacman && name.contains(".pkg.tar") && !name.contains("://")
 }
 
 impl Packages<'_> {
+    /// Replaces each of pacman's groups with its members. A removal leaves out a name that another
+    /// package only provides.
+    pub(super) fn expand_groups(
+        &mut self,
+        program: &PackageManagerCli,
+        names: &[String],
+        is_removal: bool,
+    ) -> Result<Vec<String>, ModuleError> {
+        if program.manager != PackageManager::Pacman {
+            return Ok(names.to_vec());
+        }
+        let pacman = program.executable.as_deref().unwrap_or("pacman");
+        let mut expanded = Vec::new();
+        for name in names {
+            let mut query = |operation: &str| {
+                let output = self.host.query(&Command::new([pacman, operation, "--", name]))?;
+                Ok::<_, ModuleError>(output.success_text())
+            };
+            match query("-Q")? {
+                Some(found) => {
+                    let package = without_version(program.manager, name);
+                    let is_provided = found.split(' ').next() != Some(package);
+                    expanded.extend((!is_removal || !is_provided).then(|| name.clone()));
+                }
+                None => match query(if is_removal { "-Qgq" } else { "-Sgq" })? {
+                    // A package takes precedence over a group with its name.
+                    Some(members) if is_removal || query("-Si")?.is_none() => {
+                        expanded.extend(members.lines().map(str::to_owned));
+                    }
+                    _ => expanded.push(name.clone()),
+                },
+            }
+        }
+        Ok(expanded)
+    }
+
     /// Reads the state of the package that a task names.
     ///
     /// # Errors
@@ -81,7 +121,10 @@ impl Packages<'_> {
     ) -> Result<Request, ModuleError> {
         let manager = program.manager;
         let spec = if is_package_file(manager, written) {
-            self.spec_of_file(manager, written)?
+            self.spec_of_file(program, written)?
+        } else if manager == PackageManager::Pacman {
+            // `repository/name`
+            written.rsplit('/').next().unwrap_or(written).to_owned()
         } else {
             written.to_owned()
         };
@@ -110,12 +153,22 @@ impl Packages<'_> {
     }
 
     /// Returns `NAME=VERSION` for a package file.
-    fn spec_of_file(&mut self, manager: PackageManager, file: &str) -> Result<String, ModuleError> {
+    fn spec_of_file(
+        &mut self,
+        program: &PackageManagerCli,
+        file: &str,
+    ) -> Result<String, ModuleError> {
+        let manager = program.manager;
         self.host.require_unaffected_by_plan(&self.host.working_directory(None).join(file))?;
         let (output, keys) = if manager == PackageManager::Zypper {
             let format = "name: %{NAME}\\nversion: %{EVR}\\n";
             let command = Command::new(["rpm", "-qp", "--nosignature", "--qf", format, "--", file]);
             (self.host.query(&command)?, ["name: ", "version: "])
+        } else if manager == PackageManager::Pacman {
+            let args = ["-Qip", "--", file].map(String::from).to_vec();
+            let command =
+                PackageManagerCli { options: Vec::new(), ..program.clone() }.command(args);
+            (self.host.query(&command)?, ["Name            : ", "Version         : "])
         } else {
             // Packages are tar archives, except in the format that apk 3 adds.
             let output = self.host.query(&Command::new(["tar", "-xzOf", file, ".PKGINFO"]))?;

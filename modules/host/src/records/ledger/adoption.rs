@@ -3,7 +3,7 @@
 
 use super::encoding::digest;
 use super::model::Verdict;
-use super::model::{Ledger, Origin, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus};
+use super::model::{Ledger, Origin, TaskRecord, TaskStatus, is_adoptable};
 use super::scope::RunScope;
 use super::{gaps, storage};
 use crate::Host;
@@ -33,16 +33,6 @@ pub struct Adoption {
 /// the two are not matched separately.
 pub fn matches_label(pattern: &ResourcePattern, label: &str) -> bool {
     matches(&format!("{} {}", pattern.kind, pattern.name), label)
-}
-
-/// Returns false for what prune keeps whoever owns it. Removing a line that replaced another would
-/// lose the setting altogether.
-pub(super) fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
-    matches!(entry.origin, Origin::Existing | Origin::Unknown)
-        && !entry.absent
-        && !entry.is_reverted
-        && !entry.kind().is_service()
-        && (!id.is_path() || entry.removal != RemovalPolicy::Never)
 }
 
 impl Adoption {

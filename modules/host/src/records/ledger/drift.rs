@@ -122,7 +122,7 @@ fn describe_leftover(deployment: &Deployment, id: &ResourceId) -> Leftover {
         label: format!("{} {}", entry.kind, entry.name),
         project: deployment.project.clone(),
         is_created: entry.is_owned(),
-        is_adoptable: super::adoption::is_adoptable(id, entry),
+        is_adoptable: super::model::is_adoptable(id, entry),
     }
 }
 

@@ -763,3 +763,13 @@ pub struct RunChanges {
     #[serde(skip_serializing_if = "is_default")]
     pub omitted_tasks: usize,
 }
+
+/// Returns false for what prune keeps whoever owns it. Removing a line that replaced another would
+/// lose the setting altogether.
+pub(super) fn is_adoptable(id: &ResourceId, entry: &ResourceRecord) -> bool {
+    matches!(entry.origin, Origin::Existing | Origin::Unknown)
+        && !entry.absent
+        && !entry.is_reverted
+        && !entry.kind().is_service()
+        && (!id.is_path() || entry.removal != RemovalPolicy::Never)
+}

@@ -130,7 +130,7 @@ impl Orphan {
     /// Returns true if prune keeps it only because the project did not create it.
     #[doc(hidden)]
     pub fn is_adoptable(&self) -> bool {
-        super::adoption::is_adoptable(&self.id, &self.entry)
+        super::model::is_adoptable(&self.id, &self.entry)
     }
 
     /// Returns true for a directory that an earlier prune has kept.

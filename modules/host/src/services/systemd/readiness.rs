@@ -6,8 +6,9 @@ use crate::clients::http::{Request, send_request};
 use crate::notes::{read_note, write_note};
 use formats::digest::content_hash;
 use protocol::outcome::{Failure, ModuleError};
+use protocol::unstable::name_service::resolve_host;
 use serde::{Deserialize, Serialize};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -59,10 +60,10 @@ impl Readiness {
     pub fn check(&self) -> Result<(), String> {
         match &self.probe {
             Probe::Port(host, port) => {
-                let mut addresses =
-                    (host.as_str(), *port).to_socket_addrs().map_err(|e| format!("{host}: {e}"))?;
-                let is_open =
-                    addresses.any(|it| TcpStream::connect_timeout(&it, PROBE_TIMEOUT).is_ok());
+                let addresses = resolve_host(host, *port).map_err(|e| format!("{host}: {e}"))?;
+                let is_open = addresses
+                    .iter()
+                    .any(|it| TcpStream::connect_timeout(it, PROBE_TIMEOUT).is_ok());
                 is_open.then_some(()).ok_or_else(|| format!("nothing listens on {host}:{port}"))
             }
             Probe::Url(url, pattern) => check_url(url, pattern.as_deref()),

@@ -1,6 +1,7 @@
 //! Parses tar archives, plain or compressed, and zip archives into lists of members.
 
 pub mod create;
+mod filter;
 #[cfg(test)]
 mod names;
 mod pack;
@@ -10,9 +11,9 @@ mod remove;
 // Keeps the import path from release 0.1.0, which external programs may use.
 #[doc(hidden)]
 pub use crate::compat::files_archives_archive::*;
+use host::Host;
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
-use host::{Command, Host};
-use protocol::outcome::{Failure, ModuleError};
+use protocol::outcome::ModuleError;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{Cursor, Read};
@@ -123,8 +124,13 @@ pub(super) fn unpack_with_names(
             "TarZstdArchive",
             zstd::stream::read::Decoder::new(&*bytes).and_then(read_limited).map_err(damaged)?,
         ),
-        [b'B', b'Z', b'h', ..] => ("TarBzipArchive", bunzip(bytes, archive_name, host)?),
-        _ => ("TarArchive", bytes),
+        data => match filter::program_for(data).filter(|_| !is_tar(data)) {
+            Some(program) => {
+                let handler = if program == "bzip2" { "TarBzipArchive" } else { "TarArchive" };
+                (handler, filter::run(host, [program, "-dc"], data)?)
+            }
+            None => ("TarArchive", bytes),
+        },
     };
     if is_tar(&decompressed) {
         return Ok(Unpacked::Archive(Archive {
@@ -162,26 +168,6 @@ impl<R: Read> Read for LimitedReader<R> {
             return Err(std::io::Error::other(message));
         }
         Ok(length)
-    }
-}
-
-/// Decompresses bzip2 data with the host's `bzip2` program.
-fn bunzip(
-    bytes: LargeContent,
-    archive_name: &str,
-    host: &mut Host,
-) -> Result<LargeContent, ModuleError> {
-    let command = Command { stdin: Some(bytes.into_vec()), ..Command::new(["bzip2", "-dc"]) };
-    match host.query(&command) {
-        Ok(output) => Ok(output
-            .require_success(&format!("unpacking {archive_name} with bzip2"))?
-            .stdout
-            .into()),
-        Err(_) => Err(Failure::new(format!(
-            "{archive_name} is compressed with bzip2, which is not installed on this host"
-        ))
-        .hint("install the package bzip2 first, or use an archive compressed with gzip, xz or zstd")
-        .into()),
     }
 }
 
@@ -232,14 +218,17 @@ fn parse_tar(
     let mut members = Vec::new();
     for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
-        let stored_name = entry.path().map_err(damaged)?.into_owned();
+        let overrides = pax::Overrides::read(&mut entry).map_err(damaged)?;
+        let stored_name = match overrides.sparse_name {
+            Some(name) => name,
+            None => entry.path().map_err(damaged)?.into_owned(),
+        };
         let path = safe_relative_path(&stored_name, archive_name)?;
         let target = entry
             .link_name()
             .map_err(damaged)?
             .map(|target| target.into_owned())
             .unwrap_or_default();
-        let overrides = pax::Overrides::read(&mut entry).map_err(damaged)?;
         let header = entry.header();
         let text =
             |name: Result<Option<&str>, _>| name.ok().flatten().unwrap_or_default().to_string();
@@ -259,11 +248,15 @@ fn parse_tar(
             tar::EntryType::Regular | tar::EntryType::Continuous => {
                 let (start, size) = (entry.raw_file_position() as usize, entry.size() as usize);
                 let end = start.checked_add(size).filter(|end| *end <= bytes.len());
-                Kind::File(bytes.slice(
+                let stored = bytes.slice(
                     start..end.ok_or_else(|| damaged(std::io::ErrorKind::UnexpectedEof.into()))?,
-                ))
+                );
+                Kind::File(match overrides.sparse_size {
+                    Some(size) => pax::expand_sparse(&stored, size).map_err(damaged)?,
+                    None => stored,
+                })
             }
-            // A sparse file's holes take no space in the archive, but are expanded here.
+            // A sparse file's holes take no space in the archive, but take time to read.
             tar::EntryType::GNUSparse if entry.size() > MAX_UNPACKED_BYTES => {
                 return Err(ModuleError::failed(format!(
                     "{archive_name} is damaged: {} claims to have {} bytes",
@@ -272,7 +265,7 @@ fn parse_tar(
                 )));
             }
             tar::EntryType::GNUSparse => {
-                Kind::File(LargeContent::read(&mut entry).map_err(damaged)?)
+                Kind::File(LargeContent::read_sparse(&mut entry).map_err(damaged)?)
             }
             // Devices and FIFOs are never extracted.
             _ => continue,

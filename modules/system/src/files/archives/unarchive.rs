@@ -75,8 +75,8 @@ contract::module! {
         writes_unnamed_files,
     ],
     resources: |task| task.resources(Kind::Directory, "{dest}").updated(),
-    doc: "Extracts a tar archive (plain, gzip, xz, zstd or bzip2) or a zip archive into a \
-          directory. Only files that differ are written.",
+    doc: "Extracts a tar or zip archive into a directory. Only files that differ are written, and sparse files stay sparse. \
+          gzip, xz and zstd are built in. For bzip2, lz4, lzip and lzop, the host needs that program.",
     examples: [r#"{"src": "/nowhere.tar.gz", "dest": "/scratch", "remote_src": true, "creates": "/etc/passwd"}"#],
 }
 
@@ -110,7 +110,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         unpack_with_names(bytes, &archive_name, host, &mut stored_names)?
     else {
         return Err(Failure::new(format!("{archive_name} is not an archive"))
-            .hint("the supported formats are zip and tar (plain, gzip, xz, zstd or bzip2)")
+            .hint("the supported formats are zip and tar (plain, gzip, xz, zstd, bzip2, lz4, lzip or lzop)")
             .into());
     };
     let is_zip = archive.handler == "ZipArchive";
@@ -364,6 +364,24 @@ mod tests {
             harness.tree(),
             ["top/ 710", "top/README 600 hi", "top/bin/ 710", "top/bin/run 710 #!"]
         );
+    }
+
+    #[test]
+    fn sparse_files_stay_sparse() {
+        use std::os::unix::fs::MetadataExt;
+        for format in ["gnu", "pax"] {
+            let mut harness = ModuleHarness::new();
+            let script = "truncate -s 3M db; echo middle >>db; truncate -s 9M db; mkdir out; \
+                          tar -S --format=$0 -cf db.tar db";
+            let mut tar = std::process::Command::new("sh");
+            tar.args(["-ec", script, format]).current_dir(harness.path(""));
+            assert!(tar.status().unwrap().success());
+            let args =
+                json!({"src": "/scratch/db.tar", "dest": "/scratch/out", "remote_src": true});
+            harness.assert_converges(&MODULE, args);
+            assert!(harness.read("db") == harness.read("out/db"), "{format}");
+            assert!(harness.path("out/db").metadata().unwrap().blocks() < 200, "{format}");
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@ use super::create::OutputFormat;
 use super::{Kind, Member};
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use host::files::display_path;
-use host::{CivilTime, Command, Host};
+use host::{CivilTime, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::io::{Cursor, Write};
 use std::time::Duration;
@@ -128,17 +128,7 @@ pub(super) fn compress(
             .map_err(compress_error)?;
             packed.finish().map_err(compress_error)
         }
-        OutputFormat::Bz2 => {
-            if !host.has_program("bzip2") {
-                return Err(host.missing_program_error(
-                    "bzip2",
-                    "install the package `bzip2`, or use another format",
-                ));
-            }
-            let command =
-                Command { stdin: Some(uncompressed.into_vec()), ..Command::new(["bzip2", "-c"]) };
-            Ok(host.query(&command)?.require_success("packing with bzip2")?.stdout.into())
-        }
+        OutputFormat::Bz2 => super::filter::run(host, ["bzip2", "-c"], &uncompressed),
         OutputFormat::Tar | OutputFormat::Zip => Ok(uncompressed),
     }
 }

@@ -1,6 +1,10 @@
 //! Reads the pax extended header of a tar member.
 
-use std::io::{self, Read};
+use host::files::content::large_content::LargeContent;
+use std::ffi::OsStr;
+use std::io::{self, BufRead, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
 
 /// The values that replace those in the ordinary header. The `tar` crate applies only the paths,
 /// the size and the numeric IDs.
@@ -10,6 +14,9 @@ pub(super) struct Overrides {
     pub(super) modified: Option<f64>,
     pub(super) user: Option<String>,
     pub(super) group: Option<String>,
+    /// The real name and size of a sparse file.
+    pub(super) sparse_name: Option<PathBuf>,
+    pub(super) sparse_size: Option<u64>,
 }
 
 impl Overrides {
@@ -24,10 +31,59 @@ impl Overrides {
                 }
                 (Ok("uname"), Ok(name)) => overrides.user = Some(name.to_owned()),
                 (Ok("gname"), Ok(name)) => overrides.group = Some(name.to_owned()),
+                (Ok("GNU.sparse.name"), _) => {
+                    overrides.sparse_name = Some(OsStr::from_bytes(record.value_bytes()).into());
+                }
+                (Ok("GNU.sparse.realsize"), Ok(size)) => {
+                    overrides.sparse_size = Some(size.parse().map_err(io::Error::other)?);
+                }
+                (Ok("GNU.sparse.size"), _) => {
+                    return Err(io::Error::other("sparse formats before 1.0 are not supported"));
+                }
                 _ => {}
             }
         }
         Ok(overrides)
+    }
+}
+
+/// Returns the content of a member in GNU's sparse format 1.0. It starts with lines for the number of
+/// extents and for the offset and length of each. Their data follows in the next block.
+pub(super) fn expand_sparse(stored: &[u8], size: u64) -> io::Result<LargeContent> {
+    let invalid = || io::Error::other("the map of a sparse file is invalid");
+    let mut rest = stored;
+    let mut number = || {
+        let mut line = String::new();
+        rest.read_line(&mut line)?;
+        line.trim_end().parse::<u64>().map_err(|_| invalid())
+    };
+    let extents = (0..number()?).map(|_| Ok((number()?, number()?)));
+    let extents = extents.collect::<io::Result<Vec<_>>>()?;
+    let start = (stored.len() - rest.len()).next_multiple_of(512);
+    let mut data = stored.get(start..).unwrap_or_default();
+    let (mut parts, mut position) = (Vec::new(), 0);
+    for (offset, length) in extents.into_iter().chain([(size, 0)]) {
+        let hole = offset.checked_sub(position).filter(|_| offset <= super::MAX_UNPACKED_BYTES);
+        let extent = data.split_off(..length as usize).ok_or_else(invalid)?;
+        parts.push(io::repeat(0).take(hole.ok_or_else(invalid)?).chain(extent));
+        position = offset + length;
+    }
+    parts.reverse();
+    LargeContent::read_sparse(Concatenation(parts))
+}
+
+/// Reads a stack of readers, from the last to the first.
+struct Concatenation<R>(Vec<R>);
+
+impl<R: Read> Read for Concatenation<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while let Some(reader) = self.0.last_mut() {
+            match reader.read(buffer)? {
+                0 if !buffer.is_empty() => self.0.pop(),
+                length => return Ok(length),
+            };
+        }
+        Ok(0)
     }
 }
 

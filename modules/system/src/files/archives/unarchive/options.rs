@@ -6,12 +6,14 @@ use super::transform::Transform;
 use protocol::outcome::{Failure, ModuleError};
 
 /// Options that only affect output or compression, or that request the default behaviour.
-const IGNORED_OPTIONS: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd -a --auto-compress -x --extract --overwrite \
+const IGNORED_OPTIONS: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd --lzip --lzop -Z -S --sparse -a --auto-compress -x --extract --overwrite \
     --same-owner --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
     --no-xattrs --no-selinux --delay-directory-restore --force-local";
 
-/// Options that take a value. tar ignores `--owner`, `--group` and `--mode` when it extracts.
-const OPTIONS_WITH_VALUE: &str = "--strip-components --strip --transform --xform --exclude --add-file --owner --group --mode --warning";
+/// Options that take a value. tar ignores `--owner`, `--group` and `--mode` when it extracts. The
+/// program of `-I` is not needed, because the content shows its compression.
+const OPTIONS_WITH_VALUE: &str = "--strip-components --strip --transform --xform --exclude --add-file --owner --group --mode --warning \
+    -I --use-compress-program";
 
 #[derive(Debug, Default)]
 pub(super) struct Options {
@@ -54,6 +56,9 @@ impl Options {
         while let Some(word) = words.next() {
             let (name, value) =
                 word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
+            if word.len() > 2 && word.starts_with("-I") {
+                continue;
+            }
             if !word.starts_with('-') {
                 options.members.push(NamePattern::for_include(word, options.matching));
             } else if is_listed(OPTIONS_WITH_VALUE, name) {
@@ -144,8 +149,10 @@ fn is_listed(list: &str, option: &str) -> bool {
 /// spaces.
 fn split_words(item: &str) -> Vec<&str> {
     let name = item.split(['=', ' ']).next().unwrap_or_default();
-    let takes_text =
-        matches!(name, "--transform" | "--xform" | "--exclude" | "--add-file" | "--one-top-level");
+    let takes_text = is_listed(
+        "--transform --xform --exclude --add-file --one-top-level -I --use-compress-program",
+        name,
+    );
     match item[name.len()..].strip_prefix(' ') {
         Some(value) if takes_text => vec![name, value],
         _ if takes_text || !item.starts_with('-') => vec![item],
