@@ -2,11 +2,17 @@ name: engine
 description: Show what a pull request changes on your hosts as a comment, or apply a reviewed plan
 inputs:
   command:
-    description: "Command to run: `diff`, `plan`, `apply`, `install` to only install, `comment` to post the report of the workflow run that triggered this one, or `approval` to check that a maintainer has approved that run's commit"
+    description: "Command to run: `diff`, `plan`, `apply`, `install` to only install, `comment` to post the report of the workflow run that triggered this one, or `approval` to check that a maintainer has approved `commit`"
     default: plan
   working-directory:
     description: Directory of the Ansible project. Other paths are relative to it
     default: .
+  deploy:
+    description: What is deployed, as the arguments that `engine diff` and `engine plan` share, such as `-i inventories/prod web.yml db.yml`. Bash evaluates them
+    default: ""
+  commit:
+    description: Full ID of the commit that a maintainer has named in a manual run, for `approval` and for `plan` with `pull-request`
+    default: ""
   inventory:
     description: Inventories for `diff` and `plan`, one per line; defaults to hosts.yaml if it exists, or else to those of ansible.cfg
     default: ""
@@ -117,8 +123,17 @@ runs:
         GH_ENTERPRISE_TOKEN: ${{ inputs.token }}
         REPOSITORY: ${{ github.repository }}
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
-        HEAD_SHA: ${{ github.event.workflow_run.head_sha }}
+        HEAD_SHA: ${{ inputs.commit || github.event.workflow_run.head_sha }}
+        ACTOR: ${{ github.triggering_actor }}
       run: bash "$GITHUB_ACTION_PATH/action/approval.sh"
+    - name: Merge the approved commit
+      if: inputs.command == 'plan' && inputs.pull-request != ''
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        APPROVED_SHA: ${{ inputs.commit || github.event.workflow_run.head_sha }}
+        DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+      run: bash "$GITHUB_ACTION_PATH/action/merge.sh"
     - name: Choose the version
       id: version
       if: steps.prepare.outputs.needs-engine == 'true'
@@ -197,7 +212,8 @@ runs:
         INVENTORY: ${{ inputs.inventory }}
         PLAYBOOK: ${{ inputs.playbook }}
         BASE: ${{ inputs.base }}
-        APPROVED_SHA: ${{ inputs.pull-request && (github.event.workflow_run.head_sha || 'none') }}
+        DEPLOY: ${{ inputs.deploy }}
+        IS_LIVE: ${{ inputs.pull-request != '' }}
         SNAPSHOT: ${{ steps.snapshot.outputs.file || inputs.snapshot }}
         ALLOW_UNREACHABLE: ${{ inputs.allow-unreachable }}
         ARGUMENTS: ${{ inputs.arguments }}
@@ -211,6 +227,7 @@ runs:
       working-directory: ${{ inputs.working-directory }}
       env:
         ARGUMENTS: ${{ inputs.arguments }}
+        DEPLOY: ${{ inputs.deploy }}
         PLAN: ${{ inputs.plan }}
         REPORT: ${{ steps.prepare.outputs.report }}
       run: bash "$GITHUB_ACTION_PATH/action/apply.sh"
@@ -242,7 +259,7 @@ runs:
         IS_APPROVED: ${{ inputs.pull-request != '' }}
         APPLIED_COMMITS: ${{ steps.apply.outputs.commits || github.sha }}
         RUN_ID: ${{ inputs.command == 'comment' && github.event.workflow_run.id || github.run_id }}
-        HEAD_SHA: ${{ github.event.workflow_run.head_sha || github.event.pull_request.head.sha }}
+        HEAD_SHA: ${{ inputs.commit || github.event.workflow_run.head_sha || github.event.pull_request.head.sha }}
         HEAD_BRANCH: ${{ github.event.workflow_run.head_branch }}
         HEAD_REPOSITORY: ${{ github.event.workflow_run.head_repository.full_name || github.event.pull_request.head.repo.full_name }}
       # An apply's status must depend only on the hosts.

@@ -86,6 +86,15 @@
       ' "$1"
     }
 
+    # Exit code 4 is only a warning for these jobs, which would hide a runner that reaches no host.
+    exit_after_plan() { # CODE PLAN
+      if [ "$1" = 4 ] && jq -e '.totals.unreachable >= ([.plays[].hosts[]] | unique | length)' "$2" >/dev/null; then
+        echo "error: no host is reachable from this runner"
+        exit 1
+      fi
+      exit "$1"
+    }
+
     sources=$(lines --inventory= "$ENGINE_INVENTORY" && lines '' "$ENGINE_PLAYBOOK")
 
 .engine-requirements:
@@ -366,8 +375,13 @@
         exit 1
       fi
       git fetch -q --no-recurse-submodules origin "refs/merge-requests/$iid/head"
+      # A review shows only what a branch changes, so the rest must come from the default branch.
       # The branch may have moved since the check, so this names the commit.
-      git checkout -q --detach "$ENGINE_APPROVED_COMMIT"
+      git checkout -q --detach "$CI_COMMIT_SHA"
+      if ! git -c user.name=engine -c user.email=engine@invalid merge -q --no-ff -m "Merge !$iid" "$ENGINE_APPROVED_COMMIT"; then
+        echo "error: the merge request conflicts with $CI_DEFAULT_BRANCH"
+        exit 1
+      fi
       if [ "$GIT_SUBMODULE_STRATEGY" != none ]; then
         git submodule -q sync --recursive
         git submodule -q update --init --recursive
@@ -376,21 +390,28 @@
     - *engine-requirements
     - |
       rm -rf "$report" && mkdir "$report"
-      fork_point=$(git merge-base "$CI_COMMIT_SHA" HEAD)
       code=0
-      if engine_with diff "$sources" --affected --format json --base "$fork_point" >"$work/diff.json" && is_unrelated "$work/diff.json"; then
+      if engine_with diff "$(lines --inventory= "$ENGINE_INVENTORY")" --affected --format json --base "$CI_COMMIT_SHA" \
+        --report "markdown=$work/diff.md" --max-bytes 200000 >"$work/diff.json" && is_unrelated "$work/diff.json"; then
         echo "No Ansible content changed, so there is nothing to plan."
         unrelated=true
       else
-        engine_with plan "$sources" --base "$fork_point" --out "$work/plan.json" "$@" || code=$?
+        engine_with plan "$sources" --base "$CI_COMMIT_SHA" --out "$work/plan.json" "$@" || code=$?
       fi
       printf '%s\n' '### No live plan for this commit' '' "The job's log shows why." >"$work/report"
       if [ -f "$work/plan.json" ]; then
         engine show "$work/plan.json" --format html >"$report/plan.html"
         {
-          printf '%s\n\n' '**Live plan** of the approved commit. A new push needs a new approval.'
-          [ "$fork_point" = "$CI_COMMIT_SHA" ] || printf '%s\n\n' 'The branch is behind its target, whose newer changes may appear as drift.'
+          printf '%s\n\n' '**Live plan** of the approved commit, merged into the default branch. A new push needs a new approval.'
           engine show "$work/plan.json" --format markdown | sed '1{/^<!-- engine plan -->$/d;}'
+          # A branch chooses these names, so unusual characters are replaced.
+          jq -rs '((.[1].command.playbooks // []) - .[0].command.playbooks)[:20] | select(length > 0)
+            | "\n**Not planned or deployed,** although the change affects them: " + (map("`\(gsub("[^\\w ./-]"; "?"))`") | join(" "))' \
+            "$work/plan.json" "$work/diff.json"
+          if [ -s "$work/diff.md" ]; then
+            printf '\n%s\n\n%s\n\n%s\n' '<details><summary>What the merge request itself changes</summary>' \
+              "$(sed '1{/^<!-- engine plan -->$/d;}' "$work/diff.md")" '</details>'
+          fi
         } >"$work/report"
       fi
       stage='live plan of' job=$CI_JOB_ID job_url=$CI_JOB_URL
@@ -398,7 +419,7 @@
       find_merge_request "$iid"
       find_note
       [ "$sha" != "$ENGINE_APPROVED_COMMIT" ] || is_superseded || write_note
-      [ $code = 0 ] || exit $code
+      [ $code = 0 ] || exit_after_plan $code "$work/plan.json"
   artifacts:
     when: always
     paths: [engine-report/]
@@ -424,7 +445,7 @@
       code=0
       engine_with plan "$sources" --base-last-applied --out "$report/plan.json" "$@" || code=$?
       [ ! -f "$report/plan.json" ] || engine show "$report/plan.json" --format html >"$report/plan.html"
-      [ $code = 0 ] || exit $code
+      [ $code = 0 ] || exit_after_plan $code "$report/plan.json"
   artifacts:
     when: always
     paths: [engine-report/]
@@ -485,7 +506,7 @@
 
       post_result() {
         case $code in
-          0) title='Applied' ;;
+          0) title=$(jq -r '"Applied " + (.command.playbooks | map("`\(gsub("[^\\w ./-]"; "?"))`") | join(" "))' "$work/plan.json") ;;
           3) title='Not fully applied: a task failed' ;;
           4) title='Not fully applied: a host was unreachable or locked' ;;
           5) title='Not fully applied: the plan is stale' ;;

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Runs `engine apply`. Writes the result as Markdown even if it fails, then exits with its code.
 set -eo pipefail
+# shellcheck source-path=SCRIPTDIR source=playbooks.sh
+. "$(dirname "$0")/playbooks.sh"
 
 MAX_COMMITS=50
 MAX_OUTPUT_BYTES=30000
@@ -38,9 +40,15 @@ quote() {
     }'
 }
 
-arguments=()
-# shellcheck disable=SC2153 # action.yml sets ARGUMENTS.
-eval "arguments=($ARGUMENTS)"
+arguments=() deploy=()
+# shellcheck disable=SC2153 # action.yml sets ARGUMENTS and DEPLOY.
+eval "arguments=($ARGUMENTS) deploy=($DEPLOY)"
+# A saved plan stores all that is deployed, except for extra variables.
+previous=''
+for word in "${deploy[@]}"; do
+  if [[ $word == -e* || $word == --extra-vars* || $previous == -e || $previous == --extra-vars ]]; then arguments+=("$word"); fi
+  previous=$word
+done
 
 # One apply can deploy several merges: all those since the plan's base.
 base=$(sed -n '/^  "base": {/,/^  }/s/^    "commit": "\([0-9a-f]*\)".*/\1/p' "$PLAN" 2>/dev/null) || base=''
@@ -51,7 +59,7 @@ fi
 code=0
 engine apply --yes "${arguments[@]}" "$PLAN" 2>&1 | tee "$REPORT.output" || code=$?
 case $code in
-  0) title='Applied' ;;
+  0) title="Applied $(playbooks_of "$PLAN" | paste -sd ' ' -)" ;;
   3) title='Not fully applied: a task failed' ;;
   4) title='Not fully applied: a host was unreachable or locked' ;;
   5) title='Not fully applied: the plan is stale' ;;

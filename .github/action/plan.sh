@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
 # Runs `engine plan` or `engine diff`. Writes the reports and the step's outputs even if it fails, then exits with its code.
 set -eo pipefail
+# shellcheck source-path=SCRIPTDIR source=playbooks.sh
+. "$(dirname "$0")/playbooks.sh"
 
 # Leaves room for the lines that comment.sh adds, within GitHub's limit of 65,536 characters.
 MAX_REPORT_BYTES=60000
+# The part of that for the diff below a live plan.
+MAX_DIFF_BYTES=20000
 EXIT_UNREACHABLE=4
 
 # True if a diff's JSON lists only changed files that no playbook uses, such as a README.
@@ -16,9 +20,20 @@ is_unrelated() { # FILE
   ' "$1"
 }
 
-arguments=()
-# shellcheck disable=SC2153 # action.yml sets ARGUMENTS.
-eval "arguments=($ARGUMENTS)"
+# True if every host of a plan's plays is unreachable.
+reaches_no_host() { # FILE
+  awk '
+    /^  "/ { field = $1 }
+    field == "\"totals\":" && $1 == "\"unreachable\":" { unreachable = $2 + 0 }
+    field == "\"plays\":" && /^      [^ ]/ { in_hosts = $1 == "\"hosts\":"; next }
+    field == "\"plays\":" && in_hosts && /^        "/ { sub(/,$/, ""); if (!seen[$0]++) hosts++ }
+    END { exit unreachable < hosts }
+  ' "$1"
+}
+
+arguments=() deploy=()
+# shellcheck disable=SC2153 # action.yml sets ARGUMENTS and DEPLOY.
+eval "arguments=($ARGUMENTS) deploy=($DEPLOY)"
 
 # A push that creates a branch reports a previous commit of all zeros.
 if [[ $BASE =~ ^0{40,}$ ]]; then BASE=''; fi
@@ -41,29 +56,31 @@ if [ "$COMMAND" = diff ]; then
   fi
 fi
 
-if [ -z "$INVENTORY" ] && [ -e hosts.yaml ]; then INVENTORY=hosts.yaml; fi
-sources=()
-while read -r line; do sources+=(${line:+-i "$line"}); done <<<"$INVENTORY"
+if [ -z "$INVENTORY$DEPLOY" ] && [ -e hosts.yaml ]; then INVENTORY=hosts.yaml; fi
+inventories=()
+while read -r line; do inventories+=(${line:+-i "$line"}); done <<<"$INVENTORY"
+sources=("${inventories[@]}" "${deploy[@]}")
 while read -r line; do sources+=(${line:+"$line"}); done <<<"$PLAYBOOK"
 
-if [ -n "$APPROVED_SHA" ]; then
-  if [ "$(git rev-parse HEAD)" != "$APPROVED_SHA" ]; then
-    echo "::error::The pull-request input requires a workflow_run event, and a checkout of the approved commit"
-    exit 1
-  fi
-  # For this event, GITHUB_SHA is the latest commit of the default branch.
-  if ! fork_point=$(git merge-base "$GITHUB_SHA" HEAD); then
-    echo "::error::The target branch is not in the checkout; set fetch-depth: 0 for actions/checkout"
-    exit 1
-  fi
-  BASE=${BASE:-$fork_point}
-  [ "$fork_point" = "$GITHUB_SHA" ] || touch "$REPORT/behind"
-  if engine diff --affected --format json --base "$fork_point" "${sources[@]}" >"$REPORT.json" && is_unrelated "$REPORT.json"; then
+# A live plan runs on the merge commit, so its base is the latest commit of the default branch.
+if [ "$IS_LIVE" = true ]; then BASE=${BASE:-$GITHUB_SHA}; fi
+# This finds every playbook that the change affects, deployed or not.
+affected=$REPORT.affected.json
+if [ "$IS_LIVE" = true ] || { [ "$COMMAND" = diff ] && [ -n "$DEPLOY" ]; }; then
+  engine diff --affected --format json --base "$BASE" "${inventories[@]}" >"$affected" && is_unrelated "$affected" && unrelated=true
+fi
+if [ "$IS_LIVE" = true ]; then
+  if [ "${unrelated:-}" = true ]; then
     echo "::notice::No Ansible content changed, so there is nothing to plan"
     echo true >"$REPORT/unrelated"
     printf '%s\n' changes=false exit-code=0 >>"$GITHUB_OUTPUT"
     exit 0
   fi
+  MAX_REPORT_BYTES=$((MAX_REPORT_BYTES - MAX_DIFF_BYTES))
+  selection=(--affected)
+  if [ -n "$DEPLOY$PLAYBOOK" ]; then selection=(); fi
+  # A diff that fails still has a report, or else the plan's error explains why not.
+  engine diff --format markdown --max-bytes $MAX_DIFF_BYTES --base "$BASE" "${selection[@]}" "${sources[@]}" >"$REPORT.diff.md" || true
 fi
 arguments=("${sources[@]}" ${BASE:+--base "$BASE"} "${arguments[@]}")
 
@@ -83,8 +100,19 @@ if [ -s "$PLAN" ]; then
   if [ "$COMMAND" = plan ]; then
     engine show "$PLAN" --format markdown --max-bytes $MAX_REPORT_BYTES >"$REPORT/plan.md"
     engine show "$PLAN" --format html >"$REPORT/plan.html"
-  elif [ $code = 0 ] && is_unrelated "$PLAN"; then
+  fi
+  omitted=''
+  if [ -s "$affected" ]; then
+    omitted=$(comm -23 <(playbooks_of "$affected" | sort) <(playbooks_of "$PLAN" | sort) | sed 20q | paste -sd ' ' -)
+  fi
+  if [ -n "$omitted" ]; then
+    printf '\n%s\n' "**Not planned or deployed,** although the change affects them: $omitted" >>"$REPORT/plan.md"
+  elif [ "$COMMAND" = diff ] && [ $code = 0 ] && is_unrelated "$PLAN"; then
     echo true >"$REPORT/unrelated"
+  fi
+  if [ -s "$REPORT.diff.md" ]; then
+    printf '\n%s\n\n%s\n\n%s\n' '<details><summary>What the pull request itself changes</summary>' \
+      "$(sed '1{/^<!-- engine plan -->$/d;}' "$REPORT.diff.md")" '</details>' >>"$REPORT/plan.md"
   fi
   # This avoids jq, which self-hosted runners may lack. Only top-level fields are indented by two spaces.
   awk -F '[": ,]+' -v command="$COMMAND" '
@@ -105,6 +133,10 @@ END
 fi
 cat "$REPORT/plan.md" >>"$GITHUB_STEP_SUMMARY"
 if [ $code = $EXIT_UNREACHABLE ] && [ "$ALLOW_UNREACHABLE" = true ] && [ -s "$PLAN" ]; then
+  if reaches_no_host "$PLAN"; then
+    echo "::error::No host is reachable from this runner"
+    exit $code
+  fi
   echo "::warning::Some hosts are unreachable, so applying this plan skips them"
   exit 0
 fi

@@ -36,7 +36,7 @@ jobs:
           echo "$KNOWN_HOSTS" >>~/.ssh/known_hosts
       - uses: OWNER/engine/.github@COMMIT
         with:
-          inventory: hosts.yaml
+          deploy: ${{ vars.ENGINE_DEPLOY }}
           environment: production
           requirements: auto
           cache: true
@@ -96,6 +96,7 @@ jobs:
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: apply
+          deploy: ${{ vars.ENGINE_DEPLOY }}
           environment: production
           requirements: auto
           cache: true
@@ -105,7 +106,13 @@ jobs:
       - name: Record a snapshot for later diffs
         id: record
         if: ${{ !cancelled() && steps.ssh.outcome == 'success' }}
-        run: engine plan -i hosts.yaml --private-key "$RUNNER_TEMP/key" --record "$RUNNER_TEMP/snapshot.json" || [ $? = 4 ]
+        uses: OWNER/engine/.github@COMMIT
+        with:
+          deploy: ${{ vars.ENGINE_DEPLOY }}
+          allow-unreachable: true
+          artifact: false
+          plan: ${{ runner.temp }}/after.json
+          arguments: --private-key "$RUNNER_TEMP/key" --record "$RUNNER_TEMP/snapshot.json"
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() && steps.record.outcome == 'success' }}
         with:

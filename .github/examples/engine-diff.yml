@@ -24,7 +24,8 @@ jobs:
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: ${{ github.event_name == 'push' && 'install' || 'diff' }}
-          arguments: --affected
+          deploy: ${{ vars.ENGINE_DEPLOY }}
+          arguments: ${{ vars.ENGINE_DEPLOY == '' && '--affected' || '' }}
           environment: production
           requirements: auto
           cache: true

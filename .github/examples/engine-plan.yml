@@ -1,24 +1,27 @@
-# Plans a pull request on the real hosts once a maintainer has approved its latest commit, and posts the plan. It needs engine-approval.yml.
-# This workflow runs from the default branch and has the SSH key, so every step after the first must depend on the approval.
+# Plans a pull request on the real hosts, and posts the plan. A maintainer starts it with the commit that they have read:
+#   gh workflow run engine-plan.yml -f commit=FULL_ID
+# This workflow has the SSH key, so every step after the first must depend on the approval.
 name: engine plan
 on:
-  workflow_run:
-    workflows: [engine approval]
-    types: [completed]
+  workflow_dispatch:
+    inputs:
+      commit:
+        description: Full ID of the pull request's latest commit
+        required: true
 permissions:
   contents: read
   pull-requests: write
 jobs:
   plan:
-    if: github.event.workflow_run.conclusion == 'success'
     runs-on: ubuntu-latest
     environment: production-plan
-    concurrency: engine-plan-${{ github.event.workflow_run.head_sha }}
+    concurrency: engine-plan-${{ inputs.commit }}
     steps:
       - uses: OWNER/engine/.github@COMMIT
         id: approval
         with:
           command: approval
+          commit: ${{ inputs.commit }}
       - uses: actions/checkout@v7
         if: steps.approval.outputs.commit
         with:
@@ -42,7 +45,8 @@ jobs:
         if: steps.approval.outputs.commit
         with:
           pull-request: ${{ steps.approval.outputs.pull-request }}
-          inventory: hosts.yaml
+          commit: ${{ steps.approval.outputs.commit }}
+          deploy: ${{ vars.ENGINE_DEPLOY }}
           environment: production
           requirements: auto
           cache: true

@@ -190,6 +190,13 @@ class GitHub(Forge):
         self.pulls[number]["base"] = {"ref": branch}
         self.timelines.setdefault(number, []).append({"event": "base_ref_changed", "created_at": next(self._times)})
 
+    def force_push(self, number: int, sha: str) -> None:
+        """GitHub may then move earlier reviews to the new commit."""
+        self.push(number, sha)
+        self.timelines.setdefault(number, []).append({"event": "head_ref_force_pushed", "created_at": next(self._times)})
+        for review in self.reviews.get(number, []):
+            review["commit_id"] = sha
+
     def merge(self, number: int, commit: str) -> None:
         self.pulls[number].update(state="closed", merged_at=next(self._times), merge_commit_sha=commit)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 import re
 import shutil
@@ -15,11 +16,13 @@ from workspace import REPOSITORY, WorkspaceTest, load_yaml
 
 RUN_ID = 81
 MARKER = "<!-- engine plan -->\n<!-- engine environment: production -->\n"
+# The example of 0.3.0, which a review starts.
+REVIEW_WORKFLOW = "../../tests/forges/released/engine-plan.yml"
 
 
 def evaluate(expression: str, context: dict[str, str]) -> Any:
     """Evaluate the subset of GitHub's expressions that the action uses. No job is ever cancelled."""
-    expression = re.sub(r"\b(inputs|github|steps|runner|secrets)\.[\w.-]+", lambda name: f"context.get('{name[0]}', '')", expression)
+    expression = re.sub(r"\b(inputs|github|steps|runner|secrets|vars)\.[\w.-]+", lambda name: f"context.get('{name[0]}', '')", expression)
     for operator, python in (("!cancelled()", "True"), ("&&", "and"), ("||", "or"), ("${{", "("), ("}}", ")")):
         expression = expression.replace(operator, python)
 
@@ -53,6 +56,7 @@ class ActionTest(WorkspaceTest):
         self.github = GitHub(self.sleeps)
         self.addCleanup(self.github.close)
         self.event: dict[str, str] = {}
+        self.variables: dict[str, str] = {}
         self.caches: dict[tuple[str, str], Path] = {}
         self.open_pull_request(self.base)
 
@@ -95,6 +99,7 @@ class ActionTest(WorkspaceTest):
     def workflow(self, name: str, code: int = 0, **inputs: str) -> Job:
         """Run the only job of an example workflow that the event starts, on a fresh runner."""
         context = {**self.context(), **{f"inputs.{key}": value for key, value in inputs.items()}, "secrets.SSH_KEY": "private key"}
+        context.update({f"vars.{key}": value for key, value in self.variables.items()})
         workflow = load_yaml(REPOSITORY / ".github/examples" / name)
         (declared,) = (job for job in workflow["jobs"].values() if evaluate(job.get("if", "True"), context))
         if declared.get("permissions", workflow["permissions"]).get("pull-requests") != "write":
@@ -473,6 +478,12 @@ class WholeFlow(ActionTest):
         self.github.add_run(RUN_ID + 1, "workflow_run", "main", self.base)
         self.event.update({"event.workflow_run.conclusion": "success", "sha": self.base})
 
+    def start_live_plan(self, sha: str, actor: str = "max", code: int = 0) -> str:
+        self.git("checkout", "-q", "--detach", self.base)
+        self.trigger_on_main("workflow_dispatch")
+        self.event.update(triggering_actor=actor, sha=self.base)
+        return self.workflow("engine-plan.yml", code, commit=sha).log
+
     def diff_fork(self, sha: str) -> None:
         self.merge(sha)
         self.action(command="diff", environment="production", comment="false")
@@ -494,7 +505,7 @@ class WholeFlow(ActionTest):
         self.action(command="diff", environment="production", comment="false")
         self.github.review(7, "max")
         self.submit_review(first)
-        self.workflow("engine-plan.yml")
+        self.workflow(REVIEW_WORKFLOW)
         # The diff's report arrives late.
         self.post_fork_report(first)
         self.assertRegex(self.only_comment(), f"(?s)^{MARKER}.*Live plan.*colour = blue.*{first}")
@@ -503,11 +514,11 @@ class WholeFlow(ActionTest):
         self.diff_fork(second)
         for sha in (first, second):
             self.submit_review(sha)
-            self.assertIn("is not approved", self.workflow("engine-plan.yml").log)
+            self.assertIn("is not approved", self.workflow(REVIEW_WORKFLOW).log)
             self.assertEqual((self.git("rev-parse", "HEAD"), (self.root / "temp/key").exists()), (self.base, False))
         self.assertNotIn("Live plan", self.only_comment())
         self.github.review(7, "max")
-        self.workflow("engine-plan.yml")
+        self.workflow(REVIEW_WORKFLOW)
         self.assertEqual(self.target.read_text(), "colour = green\n")
 
         # A second pull request, which has no comment, is merged before the apply.
@@ -520,6 +531,63 @@ class WholeFlow(ActionTest):
         self.trigger_on_main("workflow_dispatch")
         self.assertIn("disk is full", self.workflow("engine-deploy.yml", code=3, plan=plan).summary)
         self.check_failed_deployment(self.only_comment())
+
+    def test_a_maintainer_names_the_latest_commit(self) -> None:
+        first, second = self.commit("colour = blue"), self.commit("colour = red")
+        self.open_pull_request(second)
+        self.assertIn("Maintain or Admin role", self.start_live_plan(second, "will", code=1))
+        for sha in (first, second[:12], "feature"):
+            self.assertIn("is not the full ID", self.start_live_plan(sha, code=1))
+            self.assertFalse((self.root / "temp/key").exists())
+        self.start_live_plan(second)
+        self.assertRegex(self.only_comment(), "(?s)Live plan.*colour = red.*itself changes.*colour = red")
+
+    def test_what_main_has_deleted_does_not_run(self) -> None:
+        task = {"command": f"touch {self.root}/ran", "check_mode": False}
+        old = self.commit_playbook(json.dumps([{"hosts": "web", "tasks": [task]}]))
+        self.base = self.commit("colour = green")
+        self.git("checkout", "-q", "--detach", old)
+        sha = self.commit_files({"group_vars/web.yml": "owner: ann\n"})
+        self.open_pull_request(sha)
+        self.start_live_plan(sha)
+        self.github.review(7, "max")
+        self.submit_review(sha)
+        self.workflow(REVIEW_WORKFLOW)
+        self.assertIn("Live plan", self.only_comment())
+        self.assertFalse((self.root / "ran").exists())
+
+    def test_a_review_does_not_outlast_a_force_push(self) -> None:
+        self.github.review(7, "max")
+        self.github.force_push(7, self.base)
+        self.assertEqual(self.approved_commit(), "")
+        self.github.review(7, "max")
+        self.assertEqual(self.approved_commit(), self.base)
+
+    def test_one_setting_says_what_is_deployed(self) -> None:
+        def playbooks(version: str) -> dict[str, str]:
+            task = {"copy": {"dest": f"{self.root}/NAME", "content": f"{{{{ region }}}} {version}"}}
+            return {f"{name}.yml": json.dumps([{"hosts": "web", "tasks": [task]}]).replace("NAME", name) for name in ("web", "db", "wipe")}
+
+        self.git("rm", "-q", "hosts.yaml", "site.yaml")
+        self.base = self.commit_files({"inventories/prod/hosts": "[web]\nweb-1 ansible_connection=local\n", **playbooks("v1")})
+        self.variables["ENGINE_DEPLOY"] = "-i inventories/prod web.yml db.yml -e region=eu"
+        sha = self.commit_files(playbooks("v2"))
+        self.merge(sha, owner="ops")
+        self.workflow("engine-diff.yml")
+        self.assertRegex(self.only_comment(), "(?s)eu v2.*Not planned or deployed.*: `wipe.yml`\n")
+        self.start_live_plan(sha)
+        self.assertRegex(self.only_comment(), "(?s)Live plan.*eu v2.*Not planned or deployed.*: `wipe.yml`\n")
+        self.github.merge(7, self.git("rev-parse", "HEAD"))
+        self.trigger_on_main("push")
+        (plan,) = re.findall(r"-f plan=(\d+)", self.workflow("engine-deploy.yml").summary)
+        self.trigger_on_main("workflow_dispatch")
+        self.assertIn("### Applied `web.yml` `db.yml`", self.workflow("engine-deploy.yml", plan=plan).summary)
+        self.assertEqual([(self.root / name).read_text() for name in ("web", "db")], ["eu v2"] * 2)
+        self.assertFalse((self.root / "wipe").exists())
+
+    def test_a_plan_that_reaches_no_host_fails(self) -> None:
+        self.commit_unreachable_host()
+        self.assertIn("No host is reachable", self.action(code=4, allow_unreachable="true", arguments="-l web-2").log)
 
     def test_who_can_approve(self) -> None:
         for login in ("will", "deleted"):

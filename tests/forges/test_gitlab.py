@@ -210,7 +210,7 @@ class WholeFlow(FlowTest):
         self.assertEqual(self.target.read_text(), "colour = green\n")
 
         # A second merge request, which has no note, is merged before the apply.
-        self.gitlab.merge(1, second)
+        self.gitlab.merge(1, self.git("rev-parse", "HEAD"))
         latest = self.commit_files({"README.md": "Shop"})
         self.gitlab.push(2, latest)
         self.gitlab.merge(2, latest)
@@ -218,6 +218,17 @@ class WholeFlow(FlowTest):
         self.job(".engine-apply", code=3, CI_COMMIT_SHA=latest, ENGINE_NOTES_TOKEN="notes-token")
         self.check_failed_deployment(self.only_note())
         self.assertEqual(self.gitlab.quick_actions, [])
+
+    def test_the_merge_is_planned_and_other_playbooks_are_named(self) -> None:
+        task = {"command": f"touch {self.root}/ran", "check_mode": False}
+        old = self.commit_playbook(json.dumps([{"hosts": "web", "tasks": [task]}]))
+        self.base = self.commit("colour = green")
+        self.git("checkout", "-q", "--detach", old)
+        sha = self.commit_files({"queue.yaml": "- {hosts: web, tasks: [command: 'true']}\n"})
+        self.gitlab.push(1, sha)
+        self.approve(sha)
+        self.assertRegex(self.only_note(), "(?s)Live plan.*Not planned or deployed.*: `queue.yaml`\n.*itself changes")
+        self.assertFalse((self.root / "ran").exists())
 
     def test_no_note_unless_ansible_content_changed(self) -> None:
         readme = self.commit_files({"README.md": "Shop"})
