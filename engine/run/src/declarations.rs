@@ -155,6 +155,8 @@ pub(crate) struct Origin {
     pub(crate) missing_handlers: Vec<String>,
     /// The locations of the tasks of which one must report a change, if nothing else is unknown.
     pub(crate) triggers: Vec<String>,
+    /// The argument because of which the task leaves an existing result alone.
+    pub(crate) creation_only_by: Option<String>,
     /// A hash of the task's arguments as they are written.
     pub(crate) text_hash: u64,
     /// The task's conditions as they are written, if they may be shown.

@@ -44,9 +44,8 @@ fn the_version_is_the_installed_one_unless_the_project_selects_another() {
         let settings = [("PYTHONPATH", &*library), ("ENGINE_ANSIBLE_CORE_VERSION", selected)];
         let (output, errors, _) = workspace.run("ansible", &["--version"], &settings, "");
         assert!(output.contains(expected), "{output}{errors}");
-        let location = format!("\n  ansible python module location = {library}/ansible\n");
-        assert!(output.contains(&location), "{output}");
-        assert!(output.contains("\n  configured module search path = ['/"), "{output}");
+        assert!(output.contains("\n  ansible python module location = [here]/lib/ansible\n"));
+        assert!(output.contains("\n  configured module search path = ['[here]/"), "{output}");
     }
 }
 

@@ -82,7 +82,7 @@ fn read_tasks(group: &str) -> Vec<Task> {
 /// as `changed  node-0  NAME  0.1s`.
 fn reported_status<'a>(run: &'a Run, task: &Task) -> Option<&'a str> {
     let host_and_name = format!("  {HOST}  {}  ", task.name);
-    run.err
+    run.out
         .lines()
         .rev()
         .find_map(|line| line.split_once(&host_and_name))
@@ -145,8 +145,8 @@ fn check_contract(group: &str, inventory: &str) {
         "{}\n--- plan\n{}\n--- first apply\n{}\n--- second apply\n{}",
         violations.join("\n"),
         plan_run.out,
-        first_apply.err,
-        second_apply.err
+        first_apply.printed(),
+        second_apply.printed()
     );
 }
 

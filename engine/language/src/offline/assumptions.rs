@@ -52,3 +52,14 @@ pub fn variables_directory(playbook_dir: &Path) -> &Path {
     existing(&working_directory()).for_each(|path| record_assumed_directory(&path));
     Path::new("")
 }
+
+static CHANGED_VARIABLES: OnceLock<Vec<String>> = OnceLock::new();
+
+/// Names the variables whose definitions differ between the compared revisions.
+pub fn set_changed_variables(names: Vec<String>) {
+    CHANGED_VARIABLES.get_or_init(|| names);
+}
+
+pub(crate) fn changed_variables() -> &'static [String] {
+    CHANGED_VARIABLES.get().map_or(&[], Vec::as_slice)
+}

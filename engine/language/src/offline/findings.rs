@@ -150,6 +150,16 @@ impl Findings {
         guesses.filter_map(|(_, mistake)| mistake.clone()).chain(directories).collect()
     }
 
+    /// Returns the variables that only this revision needs, although no readable file defines them and no
+    /// unreadable one has changed.
+    pub fn guessed_since<'a>(&'a self, base: &'a Findings) -> impl Iterator<Item = &'a str> {
+        let may_be_added = self.may_hide_more_than(base);
+        let variables = self.variables.iter().filter(move |(name, mistake)| {
+            mistake.is_some() && !may_be_added && !base.variables.contains_key(*name)
+        });
+        variables.map(|(name, _)| name.as_str())
+    }
+
     /// Returns true if an unreadable source of variables may have changed since `base`.
     fn may_hide_more_than(&self, base: &Findings) -> bool {
         // One of a file's digests covers its ciphertext. The others are those of values from it.

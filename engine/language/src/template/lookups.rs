@@ -14,7 +14,7 @@ mod url;
 
 use super::rendering::evaluate::{self, compute_as_data, render_node};
 use super::rendering::plugins;
-use super::scope::{cache, speculation};
+use super::scope::{Binding, cache, speculation};
 use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, to_jinja, to_plain_data};
 use super::values::errors::{
@@ -239,7 +239,8 @@ pub(crate) fn lookup_function(
         }
         // A placeholder lets partial rendering show the rest of the template.
         (Err(_), _) if offline::is_tolerant() && taint::is_unknown() => {
-            return Ok(taint::unknown_value(&taint::first_unknown().unwrap_or_default()));
+            let reason = taint::first_unknown().unwrap_or_default();
+            return Ok(taint::unknown_value(&with_changed_variables(&name, &frame, reason)));
         }
         // The result is undefined as the variable itself would be, so that `default` applies to it.
         (Err(e), _)
@@ -263,6 +264,21 @@ pub(crate) fn lookup_function(
         }
         _ => Value::list(results),
     }))
+}
+
+/// Returns the label for the result of a lookup that cannot run. A plugin receives every variable, so in
+/// a diff its result depends on all that have changed for this host.
+fn with_changed_variables(name: &str, frame: &Frame, reason: String) -> String {
+    let definition = |name: &String| match frame.binding(name)? {
+        Binding::Source(node) => Some(format!("{name}={}\n", node.raw_value())),
+        Binding::Value(value) => Some(format!("{name}={value}\n")),
+        _ => None,
+    };
+    let definitions: String = offline::changed_variables().iter().filter_map(definition).collect();
+    if definitions.is_empty() || matches!(find(name), Ok(Implementation::BuiltIn(_))) {
+        return reason;
+    }
+    Cause::new(CauseKind::Lookup, name).record_with((reason + &definitions).as_bytes()).label()
 }
 
 /// Guesses from a module's name which role subdirectory holds its files: `templates`, `vars` or

@@ -212,6 +212,7 @@ fn add_inputs(ctx: &TaskContext<'_>, scope: &HostScope, declaration: &mut Declar
     let (text_hash, variables) =
         reads::summary(ctx, source, &collector.changed_variables.dependents);
     origin.text_hash = text_hash;
+    origin.creation_only_by = written::creation_only_by(ctx).map(str::to_owned);
     origin.variables.extend(variables);
     origin.is_hidden = written::is_hidden(ctx, scope);
     origin.when = (!origin.is_hidden).then(|| written::conditions(ctx));

@@ -24,6 +24,7 @@ use resource::{Certainty, Difference};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fs::File;
 use std::io;
+use std::rc::Rc;
 
 /// How a revision differs from its base.
 #[derive(Debug, Default)]
@@ -152,6 +153,7 @@ pub fn compare(
                 .push((host.clone(), handler.declaration.origin.place.clone()));
         }
         for difference in differences {
+            warnings.extend(describe_limit_to_new_hosts(&difference, &removed));
             if difference.declaration.category == Category::Opaque {
                 comparison.uncertain_hosts.insert(host.clone());
             }
@@ -272,6 +274,24 @@ fn empty_row(verdict: &Certainty) -> PlannedResult {
     };
     let failed = status == Status::Failed;
     PlannedResult { status, changed, failed, reason, delegate: None, changes: Vec::new() }
+}
+
+/// Returns the warning for an edit to a task that acts only where its result is missing.
+fn describe_limit_to_new_hosts(
+    difference: &Difference,
+    removed: &[Rc<Declaration>],
+) -> Option<String> {
+    let Declaration { origin, .. } = &*difference.declaration;
+    let argument = origin.creation_only_by.as_ref()?;
+    let replaces_command = |old: &Rc<Declaration>| {
+        old.action == Action::Run && old.origin.task == origin.task && old.origin.place == origin.place
+    };
+    let is_edit = !difference.is_added_or_removed || removed.iter().any(replaces_command);
+    let fields = &difference.change.fields;
+    let is_ignored = argument == "creates" || fields.iter().any(|field| field.name == "content");
+    (is_edit && is_ignored && !difference.is_triggered).then(|| {
+        format!("existing hosts do not get the edit to the task at `{}`, because it has `{argument}`", origin.place)
+    })
 }
 
 /// Returns the warning for a new or changed handler that no change triggers.

@@ -82,6 +82,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
         offline::assume_project_variables();
     }
     let changed_variables = std::mem::take(&mut request.changed_variables);
+    offline::set_changed_variables(changed_variables.names.iter().cloned().collect());
     let targets = std::mem::take(&mut request.targets);
     let reads_only_inventory = request.reads_only_inventory;
     let (hosts, playbook, connection) = request.into_options();

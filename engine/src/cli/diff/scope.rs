@@ -139,6 +139,11 @@ impl<'a> ComparedScope<'a> {
         comparison.plan.warnings.extend(new.findings.assumed_directories.iter().map(|path| {
 format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link in the repository leads there", resolve(path).display())
 }));
+        if is_base_opened && survey.standalone_roles.is_empty() {
+            comparison.plan.warnings.extend(new.findings.guessed_since(&old.findings).map(|name| {
+                format!("no readable file defines `{name}`, which is newly used; assuming that an unchanged vault or inventory does")
+            }));
+        }
         if is_base_opened {
             let (warnings, _) = mistakes::partition(&old.findings.warnings, &new.findings.warnings);
             comparison.plan.warnings.extend(warnings.into_iter().map(|warning| {

@@ -19,6 +19,46 @@ fn the_comment_shows_its_changes_without_a_click() {
 }
 
 #[test]
+fn an_edit_that_existing_hosts_do_not_get_says_so() {
+    for (task, argument) in [
+        ("copy: {dest: /etc/store.ini, content: old, force: false}", "`force: false`"),
+        ("command: {cmd: init old, creates: /srv/db}", "`creates`"),
+        ("shell: init old creates=/srv/db", "`creates`"),
+    ] {
+        let project = repository(&[("site.yaml", &playbook(&format!("\n    - {task}")))]);
+        edit(&project, "site.yaml", "old", "new");
+        let comment = project.run(0, MARKDOWN);
+        let visible = comment.split("<details>").next().unwrap();
+        assert!(visible.contains("existing hosts do not") && visible.contains(argument), "{comment}");
+    }
+}
+
+#[test]
+fn a_lookup_plugin_may_read_every_changed_variable_of_its_host() {
+    let project = repository(&[
+        ("site.yaml", &playbook("\n    - cron: {name: jobs, job: \"{{ lookup('merged') }}\"}")),
+        ("lookup_plugins/merged.py", "class LookupModule: pass"),
+        ("group_vars/db", "jobs_extra: [backup]"),
+        ("group_vars/web", "jobs_extra: [backup]"),
+    ]);
+    edit(&project, "group_vars/web", "backup", "purge");
+    assert!(!project.run(0, DIFF).contains("cron"));
+    edit(&project, "group_vars/db", "backup", "purge");
+    assert!(project.run(2, &format!("{DIFF} --detailed-exitcode")).contains("cron"));
+}
+
+#[test]
+fn a_new_variable_that_only_a_vault_may_define_is_named() {
+    let project = repository(&[
+        ("site.yaml", &playbook("\n    - copy: {dest: /etc/zone, content: '{{ token }} zone'}")),
+        ("group_vars/db", "$ANSIBLE_VAULT;1.1;AES256\n3030\n"),
+    ]);
+    edit(&project, "site.yaml", "zone'", "{{ suffix }}'");
+    let report = project.run(0, DIFF);
+    assert!(report.contains("defines `suffix`") && !report.contains("defines `token`"), "{report}");
+}
+
+#[test]
 fn a_changed_task_with_the_tag_never_is_not_evaluated() {
     let tasks = "
     - copy: {dest: /etc/motd, content: hello}

@@ -5,7 +5,8 @@ use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::selection::targeted_resources;
-use language::locks::lock;
+use crate::vars::RoleInstance;
+use language::locks::{lock, read};
 use plan::event::{Changed, Status};
 use protocol::change::{Change, ResourcePattern};
 use protocol::messages::Response;
@@ -14,9 +15,24 @@ impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if
     /// there is no limit, as for every handler.
     pub(crate) fn targeted_resources(&self) -> Option<Vec<ResourcePattern>> {
-        let role = self.inherited.role.as_deref();
         // A handler reacts to a requested change, so it always runs.
-        if self.task_info.handler { None } else { targeted_resources(self.run, self.host, role) }
+        if self.task_info.handler {
+            return None;
+        }
+        targeted_resources(self.run, self.host, |name| self.is_in_role(name))
+    }
+
+    /// Returns true if the task belongs to this role, to a role that it calls, or to a dependency of
+    /// it. A shared dependency runs only once, perhaps for another role.
+    fn is_in_role(&self, name: &str) -> bool {
+        let is_named = |role: &RoleInstance| role.name == name || role.role.name == name;
+        let used = read(&self.batch.instance.used);
+        let is_dependency = |role: &RoleInstance| {
+            let mut wanted = used.iter().filter(|other| is_named(&other.instance));
+            wanted.any(|it| read(&it.instance.dependencies).iter().any(|it| it.path == role.role.path))
+        };
+        std::iter::successors(self.inherited.role.as_deref(), |role| role.parent.as_deref())
+            .any(|role| is_named(role) || is_dependency(role))
     }
 
     /// Returns the resources that `--target` selects on the host that runs the task, which may be a
@@ -24,7 +40,7 @@ impl TaskContext<'_> {
     pub(crate) fn targeted_resources_on(&self, target: &Target) -> Option<Vec<ResourcePattern>> {
         let host_resources = self.targeted_resources()?;
         Some(target.delegate.as_ref().map_or(host_resources, |delegate| {
-            targeted_resources(self.run, delegate, None).unwrap_or_default()
+            targeted_resources(self.run, delegate, |_| false).unwrap_or_default()
         }))
     }
 

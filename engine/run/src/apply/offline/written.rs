@@ -1,5 +1,6 @@
 //! Tasks and variables as they are written. A diff shows these if it cannot compute their effects.
 
+use protocol::arguments::FromValue;
 use super::attributes::RenderedArgument;
 use super::{content, reads};
 use crate::apply::context::TaskContext;
@@ -105,6 +106,18 @@ fn text_of(name: &str, node: &Node) -> String {
 /// Returns true if reports must not show the task's values.
 pub(super) fn is_hidden(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
     scope.hidden || ctx.evaluate_no_log(scope) || ctx.evaluate_diff(scope) == Some(false)
+}
+
+/// Returns the argument because of which the task leaves an existing result alone.
+pub(super) fn creation_only_by(ctx: &TaskContext<'_>) -> Option<&'static str> {
+    let writes_file = matches!(short_name(&ctx.task.action.module), "copy" | "template");
+    ctx.task.action.args.iter().find_map(|(name, node)| match name.as_str() {
+        "creates" => Some("creates"),
+        "force" if writes_file && bool::from_value(&node.raw_value()) == Ok(false) => {
+            Some("force: false")
+        }
+        _ => None,
+    })
 }
 
 /// Returns the source of a template, unless it is encrypted or private.

@@ -2,7 +2,6 @@
 //! tasks are only planned, so that their results are available to later tasks.
 
 use super::Run;
-use crate::vars::RoleInstance;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
@@ -72,12 +71,12 @@ impl SelectionState {
     }
 }
 
-/// Returns the resources that `--target` limits a task of `role` to on a host, or `None` if there is
-/// no limit.
+/// Returns the resources that `--target` limits a task to on a host, or `None` if there is no limit.
+/// `is_in_role` tells whether the task belongs to the role with a name.
 pub(crate) fn targeted_resources(
     run: &Run,
     host: &str,
-    role: Option<&RoleInstance>,
+    is_in_role: impl Fn(&str) -> bool,
 ) -> Option<Vec<ResourcePattern>> {
     if run.options.targets.is_empty() {
         return None;
@@ -95,11 +94,7 @@ pub(crate) fn targeted_resources(
         .into_iter()
         .filter_map(|filter| filter.resource.clone())
         .partition(|resource| resource.kind == ROLE_TARGET);
-    let is_in_role = |wanted: &ResourcePattern| {
-        std::iter::successors(role, |role| role.parent.as_deref())
-            .any(|role| role.name == wanted.name || role.role.name == wanted.name)
-    };
-    let matched: Vec<_> = roles.into_iter().filter(is_in_role).collect();
+    let matched: Vec<_> = roles.into_iter().filter(|role| is_in_role(&role.name)).collect();
     if matched.is_empty() {
         return Some(resources);
     }

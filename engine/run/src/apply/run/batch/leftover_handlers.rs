@@ -174,7 +174,7 @@ impl Batch {
             && !remaining.iter().any(|step| step.may_notify(name));
         let may_be_unselected =
             omits_tasks(run) && !is_task_passed && (key.is_some() || !follows_all_notifiers);
-        if may_be_unselected || targeted_resources(run, host, None).is_some() {
+        if may_be_unselected || targeted_resources(run, host, |_| false).is_some() {
             return finally(Decision::Keep("this run does not select the task that notified it"));
         }
         if self.handlers_notified_by(run, name).is_empty() {
