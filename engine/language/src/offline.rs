@@ -15,7 +15,10 @@ mod variables;
 
 use crate::confinement;
 pub(crate) use assumptions::changed_variables;
-pub use assumptions::{assume_project_variables, set_changed_variables, assume_role, set_own_roles, variables_directory};
+pub use assumptions::{
+    assume_project_variables, assume_role, set_changed_variables, set_own_roles,
+    variables_directory,
+};
 pub use cause::{Cause, CauseKind};
 pub use checkout::{
     deployed_root, is_in_repository, is_private, locate_project_file, relocate, set_checkout,

@@ -192,8 +192,8 @@ fn host_that_differs_from_the_plan_is_left_unchanged() {
     let output = site.engine(&["apply", "plan.json"]);
     assert_eq!(site.read("out/a/settings"), "somebody's\n");
     assert_eq!(site.read("out/b/settings"), "one \n", "the other host is unchanged");
-    assert_snapshot!(output.split("all on").next().unwrap(), @r"
-    exit 5
+    assert!(output.starts_with("exit 5\n"), "{output}");
+    assert_snapshot!(output[output.find("error: ").unwrap()..], @r"
     error: a no longer matches the plan; nothing is changed there
     note: directory [site]/out/a: expected to create, found no such change is needed  # Make the folder (site.yaml:7)
     note: file [site]/out/a/settings: expected to create, found to change (content)  # Write the settings (site.yaml:9)

@@ -62,17 +62,21 @@ fn write_files(dir: &Path, files: &BTreeMap<String, String>) {
     }
 }
 
-/// Runs `engine` and returns its stderr and exit code. If `as_remote` is set, hosts are treated as
+/// Runs `engine` and returns its exit code and its stderr, with the results of a plain apply. If `as_remote` is set, hosts are treated as
 /// remote.
 fn run(dir: &Path, args: &[&str], as_remote: bool) -> (String, Option<i32>) {
     let output = std::fs::File::create(dir.join("said")).unwrap();
+    let results = match args {
+        ["apply", options @ ..] if !options.contains(&"--diff") => output.try_clone(),
+        _ => std::fs::File::create(dir.join("told")),
+    };
     let mut command = launcher::engine();
     command
         .args(args)
         .args(["-i", "hosts", "site.yml"])
         .current_dir(dir)
         .stdin(Stdio::null())
-        .stdout(std::fs::File::create(dir.join("told")).unwrap())
+        .stdout(results.unwrap())
         .stderr(output)
         .env("NO_COLOR", "1")
         .env("XDG_CACHE_HOME", dir.join("cache"))
@@ -285,7 +289,9 @@ fn plans_show_what_apply_does() {
     let (planned, _) = planned.rsplit_once("\nPlan: ").unwrap();
     let (output, code) = run(dir.path(), &["apply", "-y", "--diff"], false);
     assert_eq!(code, Some(0), "{output}");
+    // The changes are between the results of the tasks and the totals.
     let applied = read_stdout(dir.path());
+    let applied = &applied[applied.find("\na\n").unwrap() + 1..applied.rfind("\n\n").unwrap()];
     // A plan omits the name of a task that does not fit the line.
     let comment = regex::Regex::new(r"(\n +|  )# .*").unwrap();
     assert_eq!(

@@ -25,7 +25,8 @@ fn set_hosts(project: &Project, hosts: &[&str]) {
 /// Applies a saved plan, and returns its text.
 fn deploy(project: &Project, options: &str) -> String {
     let plan = project.run(0, &format!("plan -i hosts --out plan.json{options}"));
-    project.run(0, &format!("apply --yes plan.json{options}"));
+    let variables = if options.starts_with(" -e") { options } else { "" };
+    project.run(0, &format!("apply --yes plan.json{variables}"));
     plan
 }
 

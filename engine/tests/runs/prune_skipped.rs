@@ -70,7 +70,9 @@ fn an_undecided_resource_is_work_left_until_it_is_settled() {
     assert!(project.run(2, PRUNE).contains("the prune is incomplete"));
     let output = project.run(2, "drift -i hosts")
         + &project.run(0, "project settle -y -i hosts --drop --resource file\t*/b");
-    insta::assert_snapshot!(output.replace(&project.path("").display().to_string(), ""));
+    let name = project.path("").file_name().unwrap().display().to_string();
+    let output = output.replace(&project.path("").display().to_string(), "").replace(&name, "shop");
+    insta::assert_snapshot!(output);
     project.run(2, PRUNE);
     project.run(0, "project settle -y -i hosts --keep --resource *\t*");
     project.run(0, PRUNE);

@@ -253,6 +253,34 @@ fn a_service_follows_its_program_its_watched_files_and_its_install_section() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_task_ends_when_its_service_answers() {
+    let site = Site::new();
+    let server = r#"use IO::Socket::INET; sleep 2;
+        my $listener = IO::Socket::INET->new(LocalAddr => "127.0.0.2:8099", Listen => 5, ReuseAddr => 1);
+        open my $mark, ">", "/srv/listens"; $SIG{PIPE} = "IGNORE";
+        while (my $client = $listener->accept) {
+            while (<$client>) { last if /^\r$/ }
+            print $client "HTTP/1.0 200 OK\r\nContent-Length: 7\r\n\r\nsyncing";
+        }"#;
+    site.hosts.sh(0, &format!("echo '{server}' >/srv/server"));
+    let task = |check: Value| {
+        let mut task = unit(json!({"ExecStart": "/usr/bin/perl /srv/server"}));
+        task["systemd_unit"].as_object_mut().unwrap().extend(check.as_object().unwrap().clone());
+        task
+    };
+    site.apply(&task(json!({"ready_port": 8099, "ready_host": "127.0.0.2"}))).expect_exit(0);
+    site.hosts.sh(0, "test -e /srv/listens");
+    let answers = |pattern: &str| {
+        site.hosts.sh(0, "systemctl stop app");
+        let url = "http://127.0.0.2:8099/";
+        site.apply(&task(json!({"ready_url": url, "ready_pattern": pattern, "ready_timeout": 8})))
+    };
+    answers("^sync").expect_exit(0);
+    expect_failure(&answers("^ready"), "is not ready after");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn a_unit_on_a_used_host_runs_what_the_task_declares() {
     let site = Site::new();
     site.hosts.sh(

@@ -14,8 +14,7 @@ pub(crate) struct Platform {
     processors: &'static [&'static str],
     /// The Rust target triple.
     pub(crate) target: &'static str,
-    /// The Debian package of the C cross-compiler, without `gcc-`. It is also the prefix of the
-    /// compiler's name.
+    /// The name of Debian's C cross-compiler, without `-gcc`.
     pub(crate) compiler: &'static str,
 }
 
@@ -30,7 +29,7 @@ const fn linux(
 
 /// All platforms that agents are published for.
 pub(crate) static PLATFORMS: [Platform; 5] = [
-    linux("x86_64", &["x86_64"], "x86_64-unknown-linux-gnu", "x86-64-linux-gnu"),
+    linux("x86_64", &["x86_64"], "x86_64-unknown-linux-gnu", "x86_64-linux-gnu"),
     linux("aarch64", &["aarch64"], "aarch64-unknown-linux-gnu", "aarch64-linux-gnu"),
     // A 64-bit ARM processor reports `armv8l` when restricted to 32-bit programs.
     linux("armv7", &["armv7l", "armv8l"], "armv7-unknown-linux-gnueabihf", "arm-linux-gnueabihf"),

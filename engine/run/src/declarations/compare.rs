@@ -284,13 +284,18 @@ fn describe_limit_to_new_hosts(
     let Declaration { origin, .. } = &*difference.declaration;
     let argument = origin.creation_only_by.as_ref()?;
     let replaces_command = |old: &Rc<Declaration>| {
-        old.action == Action::Run && old.origin.task == origin.task && old.origin.place == origin.place
+        old.action == Action::Run
+            && old.origin.task == origin.task
+            && old.origin.place == origin.place
     };
     let is_edit = !difference.is_added_or_removed || removed.iter().any(replaces_command);
     let fields = &difference.change.fields;
     let is_ignored = argument == "creates" || fields.iter().any(|field| field.name == "content");
     (is_edit && is_ignored && !difference.is_triggered).then(|| {
-        format!("existing hosts do not get the edit to the task at `{}`, because it has `{argument}`", origin.place)
+        format!(
+            "existing hosts do not get the edit to the task at `{}`, because it has `{argument}`",
+            origin.place
+        )
     })
 }
 

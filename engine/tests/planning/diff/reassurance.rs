@@ -29,7 +29,10 @@ fn an_edit_that_existing_hosts_do_not_get_says_so() {
         edit(&project, "site.yaml", "old", "new");
         let comment = project.run(0, MARKDOWN);
         let visible = comment.split("<details>").next().unwrap();
-        assert!(visible.contains("existing hosts do not") && visible.contains(argument), "{comment}");
+        assert!(
+            visible.contains("existing hosts do not") && visible.contains(argument),
+            "{comment}"
+        );
     }
 }
 

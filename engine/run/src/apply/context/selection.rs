@@ -29,7 +29,9 @@ impl TaskContext<'_> {
         let used = read(&self.batch.instance.used);
         let is_dependency = |role: &RoleInstance| {
             let mut wanted = used.iter().filter(|other| is_named(&other.instance));
-            wanted.any(|it| read(&it.instance.dependencies).iter().any(|it| it.path == role.role.path))
+            wanted.any(|it| {
+                read(&it.instance.dependencies).iter().any(|it| it.path == role.role.path)
+            })
         };
         std::iter::successors(self.inherited.role.as_deref(), |role| role.parent.as_deref())
             .any(|role| is_named(role) || is_dependency(role))

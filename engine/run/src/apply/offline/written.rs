@@ -1,6 +1,5 @@
 //! Tasks and variables as they are written. A diff shows these if it cannot compute their effects.
 
-use protocol::arguments::FromValue;
 use super::attributes::RenderedArgument;
 use super::{content, reads};
 use crate::apply::context::TaskContext;
@@ -13,6 +12,7 @@ use language::vault::REDACTED;
 use language::yaml::{Data, Node};
 use playbook::SECRET_NAME_PARTS;
 use playbook::short_name;
+use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::Path;
