@@ -5,7 +5,7 @@ use super::git::Repository;
 use super::outcome::Outcome;
 use super::request::EvaluationRequest;
 use super::scope::ComparedScope;
-use super::survey::{Discovery, Revision, SurveyRequest};
+use super::survey::{Discovery, Plaintext, Revision, Survey, SurveyRequest};
 use super::tree::{RevisionTree, contains_dependencies, normalize};
 use super::workspace::{BASE, HEAD, Workspace};
 use super::{accounting, base, decrypted, role_placeholders};
@@ -114,25 +114,46 @@ impl Revisions {
         if !plaintexts.is_empty() {
             survey = run_survey()?;
         }
+        let mut outcome = self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, shows_warnings)?;
+        if role_placeholders::may_explain(&outcome, &survey.fallback_roles) {
+            survey.standalone_roles = std::mem::take(&mut survey.fallback_roles);
+            // The project's own report stands if the assumption leads nowhere.
+            if let Ok(assumed) = self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, false) {
+                role_placeholders::replace_if_better(&mut outcome, assumed);
+            }
+        }
+        decrypted::add_to_review(&plaintexts, &mut outcome.review);
+        Ok(outcome)
+    }
+
+    /// Evaluates the survey's scopes, or its standalone roles if it has any.
+    fn evaluate(
+        &self,
+        workspace: &mut Workspace<'_>,
+        survey: &mut Survey,
+        base: &Base,
+        plaintexts: &[Plaintext],
+        shows_warnings: bool,
+    ) -> Result<Outcome, Vec<Diagnostic>> {
         let mut role_platforms = Default::default();
         if !survey.standalone_roles.is_empty() {
             let placeholders =
-                role_placeholders::add(&mut workspace, &mut survey).map_err(system_error)?;
-            let path = scratch.join("placeholders.json");
+                role_placeholders::add(workspace, survey).map_err(system_error)?;
+            let path = workspace.project.with_file_name("placeholders.json");
             placeholders.snapshot.write(&path)?;
             (workspace.request.snapshot, role_platforms) = (Some(path), placeholders.families);
         }
-        workspace.request.changed_variables = survey.changed_variables(&project);
+        workspace.request.changed_variables = survey.changed_variables(workspace.project);
         let scopes = survey
             .scopes
             .iter()
-            .map(|scope| ComparedScope::new(&workspace, &survey, scope, &base.revision));
+            .map(|scope| ComparedScope::new(workspace, survey, scope, &base.revision));
         let mut scopes = scopes.collect::<io::Result<Vec<_>>>().map_err(system_error)?;
         if scopes.is_empty() {
             let error =
                 Diagnostic::input("found no playbook or role among the files that git tracks");
             let error = error.hint("pass a playbook, or add it with `git add`");
-            return Err(decrypted::errors_before(&plaintexts, error));
+            return Err(decrypted::errors_before(plaintexts, error));
         }
         let printed = scopes.iter().filter(|scope| shows_warnings || !scope.is_opened);
         printed
@@ -142,21 +163,20 @@ impl Revisions {
             .for_each(eprint);
         if scopes.iter().all(|scope| !scope.is_opened) {
             let error = Diagnostic::input("the work tree cannot be evaluated");
-            return Err(decrypted::errors_before(&plaintexts, error));
+            return Err(decrypted::errors_before(plaintexts, error));
         }
         for (path, file) in workspace.trees[HEAD].changed_opaque_files(&workspace.trees[BASE]) {
             for scope in scopes.iter_mut().filter(|compared| compared.scope.targets.is_none()) {
                 scope.comparison.add_unknown(file.kind, &path.display().to_string(), file.reason);
             }
         }
-        let accounts = accounting::account(&workspace, &survey, &scopes);
+        let accounts = accounting::account(workspace, survey, &scopes);
         let mut outcome =
-            Outcome::combine(base, self.root(), scopes, accounts, survey.is_discovered);
+            Outcome::combine(base.clone(), self.root(), scopes, accounts, survey.is_discovered);
         if !survey.standalone_roles.is_empty() {
             role_placeholders::remove_repeats(&mut outcome);
         }
         outcome.project.role_platforms = role_platforms;
-        decrypted::add_to_review(&plaintexts, &mut outcome.review);
         Ok(outcome)
     }
 

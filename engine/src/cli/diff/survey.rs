@@ -78,6 +78,8 @@ pub(super) struct Survey {
     pub(super) plaintexts: Vec<Plaintext>,
     /// The roles of a repository that has no project to use them.
     pub(super) standalone_roles: Vec<StandaloneRole>,
+    /// The roles of a repository that has a project. They stand alone if it says nothing about a change.
+    pub(super) fallback_roles: Vec<StandaloneRole>,
 }
 
 impl Survey {
@@ -278,9 +280,10 @@ impl SurveyRequest {
         let has_only_roles =
             || inventory_files[1].is_empty() && roles::is_published(&self.revisions[1]);
         let has_project = !scopes.is_empty() && !has_only_roles();
-        let standalone_roles =
-            if is_unspecified && !has_project { roles::find(self) } else { Vec::new() };
-        Survey { scopes, is_discovered, files, plaintexts, standalone_roles }
+        let roles = if is_unspecified { roles::find(self) } else { Vec::new() };
+        let (fallback_roles, standalone_roles) =
+            if has_project { (roles, Vec::new()) } else { (Vec::new(), roles) };
+        Survey { scopes, is_discovered, files, plaintexts, standalone_roles, fallback_roles }
     }
 
     /// Adds the changed variables of an inventory file, if it can be read on its own.

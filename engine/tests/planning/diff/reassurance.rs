@@ -19,6 +19,19 @@ fn the_comment_shows_its_changes_without_a_click() {
 }
 
 #[test]
+fn a_role_that_no_host_runs_is_evaluated_under_an_assumption() {
+    let project = repository(&[
+        ("site.yaml", "- {hosts: mail, roles: [relay]}"),
+        ("roles/relay/tasks/main.yml", "- copy: {dest: /etc/relay.cf, content: 'size={{ size }}'}"),
+        ("roles/relay/defaults/main.yml", "size: 10"),
+    ]);
+    edit(&project, "roles/relay/defaults/main.yml", "10", "25");
+    let report = project.run(0, "diff");
+    let expected = ["size=25", "assumes typical hosts", "no hosts for its play"];
+    assert!(expected.iter().all(|text| report.contains(text)), "{report}");
+}
+
+#[test]
 fn an_edit_that_existing_hosts_do_not_get_says_so() {
     for (task, argument) in [
         ("copy: {dest: /etc/store.ini, content: old, force: false}", "`force: false`"),
