@@ -59,7 +59,7 @@ fi
 code=0
 engine apply --yes "${arguments[@]}" "$PLAN" 2>&1 | tee "$REPORT.output" || code=$?
 case $code in
-  0) title="Applied $(playbooks_of "$PLAN" | paste -sd ' ' -)" ;;
+  0) title="Applied $(playbooks_of "$PLAN" | paste -sd ' ' - || true)" ;;
   3) title='Not fully applied: a task failed' ;;
   4) title='Not fully applied: a host was unreachable or locked' ;;
   5) title='Not fully applied: the plan is stale' ;;

@@ -21,7 +21,7 @@ approve() { # NUMBER
 }
 
 if [ -z "$HEAD_SHA" ]; then
-  echo "::error::The approval command requires the commit input"
+  echo "::error::The approval command requires a workflow_run event, or the commit input"
   exit 1
 fi
 

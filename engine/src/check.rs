@@ -85,6 +85,16 @@ pub fn check(
         walker.mark_set_at_run_time(name);
     }
     paths.iter().for_each(|path| walker.check_path(path));
+    if let Some(inventory) = inventory {
+        let has_no_host = |pattern: &language::yaml::Node| {
+            pattern.as_str().is_some_and(|text| {
+                !text.contains('{') && inventory.select(text).is_ok_and(|hosts| hosts.is_empty())
+            })
+        };
+        let mut idle = std::mem::take(&mut walker.optional_imports);
+        idle.retain(|(patterns, _)| !patterns.is_empty() && patterns.iter().all(has_no_host));
+        walker.variable_usage.forget_uses(&Vec::from_iter(idle.into_iter().map(|(_, uses)| uses)));
+    }
     let all_names_known = inventory.is_some() && !walker.variable_usage.has_dynamic_names;
     // Each of these may define any variable.
     let mut unreadable = offline::causes();

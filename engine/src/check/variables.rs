@@ -87,6 +87,17 @@ pub(super) struct VariableUsage {
 }
 
 impl VariableUsage {
+    pub(super) fn use_count(&self) -> usize {
+        self.used.len()
+    }
+
+    /// Drops the uses with these numbers, because they belong to plays that do not run.
+    pub(super) fn forget_uses(&mut self, ranges: &[std::ops::Range<usize>]) {
+        let mut numbers = 0..;
+        self.used
+            .retain(|_| numbers.next().is_some_and(|n| !ranges.iter().any(|it| it.contains(&n))));
+    }
+
     /// Records a variable as defined.
     pub(super) fn define(&mut self, name: &str) {
         self.defined.insert(name.to_owned());

@@ -38,6 +38,8 @@ pub(super) struct Checker<'a> {
     pub(super) module_defaults: Vec<Node>,
     /// The host patterns of the plays that are not optional.
     pub(super) host_patterns: Vec<Node>,
+    /// The host patterns of each optional import, and the numbers of its uses of variables.
+    pub(super) optional_imports: Vec<(Vec<Node>, std::ops::Range<usize>)>,
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
     pub(super) templating_changes: TemplatingChanges,
@@ -138,6 +140,7 @@ impl<'a> Checker<'a> {
             tasks,
             module_defaults: Vec::new(),
             host_patterns: Vec::new(),
+            optional_imports: Vec::new(),
             adds_hosts: false,
             templating_changes: TemplatingChanges::default(),
             set_at_run_time: HashSet::new(),
@@ -261,8 +264,11 @@ impl<'a> Checker<'a> {
                     let earlier_patterns = self.host_patterns.len();
                     match file.is_file() {
                         true if import.keywords.is_optional() => {
+                            let first_use = self.variable_usage.use_count();
                             self.check_playbook(&file);
-                            self.host_patterns.truncate(earlier_patterns);
+                            let patterns = self.host_patterns.split_off(earlier_patterns);
+                            let uses = first_use..self.variable_usage.use_count();
+                            self.optional_imports.push((patterns, uses));
                         }
                         true => self.check_playbook(&file),
                         false => self.error(missing_file_error(

@@ -102,6 +102,16 @@ fn truncated_output_cannot_be_registered() {
 }
 
 #[test]
+fn an_optional_playbook_needs_its_variables_only_if_it_has_hosts() {
+    let project = Project::new(&[
+        ("site.yaml", "- {import_playbook: web.yaml, vars: {engine_optional: true}}"),
+        ("web.yaml", "- {hosts: web, tasks: [command: 'serve {{ port }}']}"),
+    ]);
+    project.run(0, "check -i db,");
+    assert!(project.run(1, "check -i web,").contains("`port` is not defined"));
+}
+
+#[test]
 fn short_help_leaves_out_connection_options() {
     let project = Project::new(&[]);
     let [short, long] = ["plan -h", "plan --help"].map(|command| project.run(0, command));

@@ -4,7 +4,6 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::cluster::unreachable_inventory;
 use serde_json::Value;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -45,9 +44,9 @@ impl Network {
 
     /// Saves a plan and applies it. Returns the plan.
     #[track_caller]
-    fn deploy(&self, options: &[&str], code: i32) -> Run {
+    fn deploy(&self, code: i32) -> Run {
         let plan =
-            self.0.engine(&["plan", "--out", "plan.json"], "site.yaml", options).expect_exit(code);
+            self.0.engine(&["plan", "--out", "plan.json"], "site.yaml", &[]).expect_exit(code);
         let checkout = &self.0.checkout;
         Program::engine(["apply", "--yes", "plan.json"], &checkout.home(), &checkout.root())
             .run()
@@ -92,49 +91,50 @@ fn release_text(release: u8) -> String {
 #[ignore = "needs test hosts"]
 fn the_example_survives_a_chains_life() {
     let network = Network(System::new("cometbft", ALL.len(), &[]));
-    let System { hosts, checkout, .. } = &network.0;
+    let System { hosts, .. } = &network.0;
     ALL.into_iter().for_each(|index| network.publish(index));
     network.write_inventory(4, 1, "");
-    network.deploy(&[], 0);
+    network.deploy(0);
     let genesis = hosts.sh(0, &format!("cat {CONFIG}/genesis.json"));
     assert_eq!(genesis.matches("pub_key\"").count(), 4, "{genesis}");
     network.expect_blocks("create", &ALL[..4], 1, &genesis);
     network.0.plan(&[], 0);
 
     network.write_inventory(5, 1, "");
-    let plan = network.deploy(&[], 0);
+    let plan = network.deploy(0);
     assert!(!plan.resources("cometbft-0").concat().contains("genesis"), "{}", plan.out);
     network.expect_blocks("join", &ALL, 1, &genesis);
 
     network.write_inventory(5, 2, "");
-    let plan = network.deploy(&[], 0);
+    let plan = network.deploy(0);
     assert!(plan.out.contains("restarted"), "{}", plan.out);
     network.expect_blocks("upgrade", &ALL, 2, &genesis);
 
     let key = hosts.sh(LOST, &format!("cat {CONFIG}/priv_validator_key.json"));
     hosts.sh(LOST, "systemctl stop cometbft");
     hosts.replace(LOST).unwrap();
-    network.write_inventory(5, 3, "");
-    network.deploy(&["-i", &unreachable_inventory(checkout, &network.0.host_name(LOST))], 4);
+    network.write_inventory(5, 3, "      ansible_user: no-such-user\n");
+    network.deploy(4);
     network.expect_blocks("upgrade without a validator", &SURVIVORS, 3, &genesis);
 
     network.publish(LOST);
     let restored = format!("      cometbft_restored_key: {}\n", Value::from(key));
     network.write_inventory(5, 3, &restored);
-    network.deploy(&[], 0);
+    network.deploy(0);
     network.expect_blocks("restore", &ALL, 3, &genesis);
     assert_ne!(network.status(LOST).unwrap()["validator_info"]["voting_power"], "0");
 
     network.write_inventory(5, 4, &restored);
-    network.deploy(&[], 0);
+    network.deploy(0);
     network.0.engine(&["undo", "--yes"], "site.yaml", &[]).expect_exit(0);
     network.expect_blocks("undo", &ALL, 3, &genesis);
 
     // systemd takes a process that hangs for running.
-    network.0.engine(&["drift", "-b"], "", &[]).expect_exit(0);
+    let drift = || network.0.engine(&["drift", "-b"], "", &[]).expect_exit(2).out;
+    let before = drift();
     hosts.sh(4, "systemctl kill --signal STOP cometbft");
-    let drift = network.0.engine(&["drift", "-b"], "", &[]).expect_exit(2);
-    assert!(drift.out.contains("not ready"), "{}", drift.out);
+    let after = drift();
+    assert!(!before.contains("not ready") && after.contains("not ready"), "{before}{after}");
     hosts.sh(4, "systemctl kill --signal CONT cometbft");
 
     let destroy = network.0.engine(&["destroy", "--yes"], "site.yaml", &[]);

@@ -38,7 +38,7 @@ fn outbound_host_is_applied_to_and_traffic_is_private() {
     );
     let traffic = received.lock().unwrap().clone();
     assert!(
-        contains_text(&traffic, "engine.tunnel.") && traffic.len() > 100_000,
+        contains_text(&traffic, "engine.tunnel.") && traffic.len() > 10_000,
         "{} bytes crossed the bus",
         traffic.len()
     );

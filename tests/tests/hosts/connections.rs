@@ -147,7 +147,7 @@ fn errors_are_reported() {
     let expect = |name: &str, run: Run| {
         assert_ne!(run.code, 0, "{name}: expected a failure:\n{}", run.err);
         settings.bind(|| {
-            insta::assert_snapshot!(name, format!("exit code {}\n{}{}", run.code, run.err, run.out))
+            insta::assert_snapshot!(name, format!("exit code {}\n{}", run.code, run.printed()))
         });
     };
     let ping = "    - ping:\n";

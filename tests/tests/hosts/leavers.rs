@@ -104,7 +104,8 @@ fn a_host_that_leaves_a_play_restarts_only_its_running_services() {
     let cron_process = || site.hosts.sh(1, "systemctl show -p MainPID cron");
     let before = cron_process();
     select("node-0");
-    site.engine(0, "apply --yes --prune --fail-on replace");
+    // The handler fails for the unit that is gone, so the user has to check the others.
+    site.engine(2, "apply --yes --prune --fail-on replace");
     assert_ne!(cron_process(), before);
     site.hosts.sh(1, "! systemctl is-active pruned stopped");
     site.engine(0, "drift");

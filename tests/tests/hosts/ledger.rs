@@ -63,7 +63,7 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
     let left = site.sh("grep -oE '^(ann|bob|dora)' /etc/passwd; ls -A /home/bob /var/spool/cron/crontabs; ls /home | grep -x ann; true");
     assert_eq!(left, "dora\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
     let output = site.engine(2, PRUNE, " []");
-    assert!(output.contains("user dora is kept, because it was changed since"), "{output}");
+    assert!(output.contains("dora is no longer declared but is kept: it was changed"), "{output}");
     assert!(!output.contains("directory /home/bob"), "it is reported once:\n{output}");
 }
 

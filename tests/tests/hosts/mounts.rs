@@ -73,7 +73,7 @@ fn a_moved_bind_mount_is_pruned_and_keeps_its_data() {
 
     // A task that writes into the mount keeps it.
     let writer = "- copy: {dest: /srv/full/settings, content: x}\n";
-    let pruned = output(&fixture, &["apply", "--yes", "--prune"], writer);
+    let pruned = fixture.engine(&["apply", "--yes", "--prune"], writer).expect_exit(2).err;
     assert!(pruned.contains("relies on it"), "{pruned}");
     assert_eq!(fixture.sh("cat /var/chain/settings; mountpoint -q /srv/full"), "x");
 }

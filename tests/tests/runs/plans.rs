@@ -163,7 +163,12 @@ fn undeclared_service_is_removed() {
     ] {
         assert!(plan.out.contains(shown), "{shown}:\n{}", plan.out);
     }
-    let applied = engine(&[&["apply", "--yes", "--diff"], &prune[..]].concat()).expect_exit(0);
+    let applied = engine(&[&["apply", "--yes", "--diff"], &prune[..]].concat()).expect_exit(2);
+    assert!(
+        applied.err.contains("cron.service is no longer declared but is kept"),
+        "{}",
+        applied.err
+    );
     let list_leftovers = "systemctl is-active app; ls /etc/systemd/system/app.service; id app; getent group appers; grep app.example /etc/hosts; ls -A /etc/app";
     let left = |index: usize| {
         hosts.sh(
@@ -173,6 +178,7 @@ fn undeclared_service_is_removed() {
     };
     assert_eq!(left(0), "inactive\nactive\n/etc/kept\n", "{}", applied.out);
     assert_eq!(left(1), "inactive\napp.conf\nactive\n/etc/kept\n", "{}", applied.out);
+    engine(&["project", "settle", "--yes", "--keep", "--resource", "* *"]).expect_exit(0);
     engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect_exit(0);
 }
 

@@ -186,7 +186,17 @@ impl Team {
         let run = self.program(operator, &command).run();
         let output = format!("$ engine {command}\n{}{}", run.out, run.err);
         eprintln!("{output}");
-        assert_eq!(run.code, code);
+        // The tasks of the move are switched off afterwards, so the team has to decide about its result.
+        let is_move_left =
+            output.contains(&format!("may still declare file /var/{stage}/new/orders"));
+        if is_move_left && code == 0 {
+            assert_eq!((run.code, output.matches("the prune is incomplete").count()), (2, 1));
+            let settle =
+                format!("project settle -y --keep --resource *\t/var/* -i {stage}.yaml -u root");
+            self.program(operator, &settle).run().expect_exit(0);
+        } else {
+            assert_eq!(run.code, code);
+        }
         assert!(!output.contains(SECRET));
         assert_eq!(self.files(1 - self.stage), other_files, "the other inventory has changed");
         let search = format!(

@@ -114,11 +114,14 @@ impl Revisions {
         if !plaintexts.is_empty() {
             survey = run_survey()?;
         }
-        let mut outcome = self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, shows_warnings)?;
+        let mut outcome =
+            self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, shows_warnings)?;
         if role_placeholders::may_explain(&outcome, &survey.fallback_roles) {
             survey.standalone_roles = std::mem::take(&mut survey.fallback_roles);
             // The project's own report stands if the assumption leads nowhere.
-            if let Ok(assumed) = self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, false) {
+            if let Ok(assumed) =
+                self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, false)
+            {
                 role_placeholders::replace_if_better(&mut outcome, assumed);
             }
         }
@@ -137,8 +140,7 @@ impl Revisions {
     ) -> Result<Outcome, Vec<Diagnostic>> {
         let mut role_platforms = Default::default();
         if !survey.standalone_roles.is_empty() {
-            let placeholders =
-                role_placeholders::add(workspace, survey).map_err(system_error)?;
+            let placeholders = role_placeholders::add(workspace, survey).map_err(system_error)?;
             let path = workspace.project.with_file_name("placeholders.json");
             placeholders.snapshot.write(&path)?;
             (workspace.request.snapshot, role_platforms) = (Some(path), placeholders.families);

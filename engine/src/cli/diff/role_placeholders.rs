@@ -108,7 +108,8 @@ pub(super) fn add(workspace: &mut Workspace<'_>, survey: &mut Survey) -> io::Res
 /// Returns true if a report has no finding, and all that it has not evaluated belongs to these roles.
 pub(super) fn may_explain(outcome: &Outcome, roles: &[StandaloneRole]) -> bool {
     let files = |status| outcome.review.files.iter().filter(move |file| file.status == status);
-    let is_in_role = |path: &str| roles.iter().any(|role| Path::new(path).starts_with(&role.directory));
+    let is_in_role =
+        |path: &str| roles.iter().any(|role| Path::new(path).starts_with(&role.directory));
     !outcome.comparison.has_differences()
         && outcome.review.new_problems.is_empty()
         && files(FileStatus::HasEffects).next().is_none()
@@ -120,7 +121,10 @@ pub(super) fn may_explain(outcome: &Outcome, roles: &[StandaloneRole]) -> bool {
 /// count, because the role's real callers may supply what it lacks.
 pub(super) fn replace_if_better(outcome: &mut Outcome, mut assumed: Outcome) {
     let has_effects = assumed.review.files.iter().any(|file| file.status == FileStatus::HasEffects);
-    if has_effects && assumed.review.new_problems.is_empty() && assumed.comparison.plan.totals().failed == 0 {
+    if has_effects
+        && assumed.review.new_problems.is_empty()
+        && assumed.comparison.plan.totals().failed == 0
+    {
         let mut files = outcome.review.files.iter();
         let gap = files.find(|file| file.status == FileStatus::NotEvaluated);
         let reason = gap.and_then(|file| file.reason.as_deref()).unwrap_or_default();

@@ -46,18 +46,12 @@ fn plan_and_apply(site: &Site, tasks: &[Value]) -> Vec<String> {
 }
 
 /// Removes all tasks from the playbook and prunes their packages.
-fn prune(site: &Site) {
+fn prune(site: &Site, code: i32) {
     site.plan(&json!([play(&[json!({"ping": {}})])]));
-    site.engine(&[
-        "apply",
-        "--yes",
-        "-i",
-        "hosts.yaml",
-        "--prune",
-        "--prune-packages",
-        "--prune-max",
-        "99",
-    ]);
+    site.engine_with_exit(
+        code,
+        &["apply", "--yes", "-i", "hosts.yaml", "--prune", "--prune-packages", "--prune-max", "99"],
+    );
 }
 
 #[test]
@@ -74,7 +68,7 @@ fn apt_distinguishes_architectures() {
         "x-game:i386 x-one x-one:i386 x-three x-three:i386 x-two x-two:i386"
     );
     assert_eq!(site.plan(&json!([play(&tasks)])).0, [""; 0]);
-    prune(&site);
+    prune(&site, 0);
     assert_eq!(installed_debs(&site), "x-one x-two:i386");
 
     let absent = |name: &str| json!({"apt": {"name": name, "state": "absent"}});
@@ -124,7 +118,7 @@ fn ledger_without_architectures_keeps_existing_packages() {
     ];
     let ledger = json!({"version": 1, "runs": [], "tasks": tasks});
     site.hosts.sh(0, &format!("cat >/var/lib/engine/ledger.json <<'END'\n{ledger}\nEND"));
-    prune(&site);
+    prune(&site, 2);
     assert_eq!(installed_debs(&site), "x-one x-one:i386 x-three x-three:i386 x-two:i386");
 }
 

@@ -90,7 +90,7 @@ fn an_observing_plan_reads_the_debs_that_it_installs() {
     let without_scripts = [&tasks[..1], &tasks[2..7]].concat();
     assert_shows(
         &plan(&site, &without_scripts, &["--observe"]),
-        &["facts are True", "-port 1", "if an earlier step creates it: file /etc/plain/never"],
+        &["facts are True", "-port 1", "1 possible removal"],
         &["to remove", "cannot read"],
     );
     assert_eq!(downloads(), 1);

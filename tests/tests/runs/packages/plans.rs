@@ -49,9 +49,13 @@ impl Site {
     }
 
     pub(super) fn engine(&self, args: &[&str]) -> String {
+        self.engine_with_exit(0, args)
+    }
+
+    pub(super) fn engine_with_exit(&self, code: i32, args: &[&str]) -> String {
         Program::engine(args.iter().copied(), self.directory.path(), self.directory.path())
             .run()
-            .expect_exit(0)
+            .expect_exit(code)
             .out
     }
 

@@ -564,8 +564,16 @@ impl<'a> HostPruner<'a> {
             (labels, 1) => format!("{labels} is no longer declared but is kept: {reason}"),
             (labels, _) => format!("{labels} are no longer declared but are kept: {reason}"),
         };
+        // One user's ledger may keep what that of its creator has removed.
+        let removed: HashSet<String> = self.run.pruning.with_host(self.host, |state| {
+            let removed = state.requested.iter().filter(|(_, is_removed)| *is_removed);
+            removed.map(|(orphan, _)| orphan.label.clone()).collect()
+        });
         for ((reason, is_adoptable), labels) in &self.leftovers {
-            self.warn_about_work_left(&describe(labels, reason), labels, *is_adoptable);
+            let left = Vec::from_iter(labels.iter().filter(|it| !removed.contains(*it)).cloned());
+            if !left.is_empty() {
+                self.warn_about_work_left(&describe(&left, reason), &left, *is_adoptable);
+            }
         }
         if self.run.is_destroy() || self.run.fleet.options.verbosity > 0 {
             for (reason, labels) in &self.kept {
