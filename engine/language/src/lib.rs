@@ -19,6 +19,7 @@ pub mod plugins;
 pub mod printable;
 pub mod python;
 mod python_literal;
+mod salted_hashes;
 pub mod source;
 pub mod template;
 #[doc(hidden)]

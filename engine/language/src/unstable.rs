@@ -29,6 +29,7 @@ pub mod vars_plugins {
 
 pub use crate::plugins::unknowns::blocking_unknown;
 pub use crate::plugins::versioned::python_stand_ins;
+pub use crate::salted_hashes::without_random_salts;
 pub use crate::template::before_2_19::fact_value;
 pub use crate::template::scope::settings::user_name;
 

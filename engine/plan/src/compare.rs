@@ -10,11 +10,12 @@ mod tampering;
 mod task_review;
 
 use super::calls::CallIndex;
-use super::{Plan, PlannedPlay, PlannedResult, PlannedTask};
+use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
 pub use guard::Confirm;
 pub use guard::{AllowanceUse, CallStatus, Guard, GuardedRun};
 use indexmap::IndexMap;
 use loader::Vintage;
+use protocol::change::{Action, PartialContent};
 use protocol::model::format1;
 use std::collections::HashSet;
 pub use task_review::ARGUMENTS_FIELD;
@@ -230,6 +231,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
             found: current.into(),
         }));
     }
+    let resumes = !rules.requires_all_changes;
     let (mut allows_unplanned_tasks, mut unapplied_changes) = (false, Vec::new());
     let mut pairs = pair_results(saved, new, host);
     if pairs.iter().any(Pair::is_unexpected_failure) {
@@ -274,6 +276,8 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         let unchanged_row = PlannedResult::unchanged_result();
         let found = found.map_or(&unchanged_row, |(_, row)| row);
         let expected = expected.map(|(_, row)| row);
+        let remaining = expected.filter(|_| resumes).map(|row| without_repeats(row, found));
+        let found = remaining.as_ref().unwrap_or(found);
         if is_unexpected_handled_failure(expected, found) {
             allows_unplanned_tasks = true;
             let changes = expected.iter().flat_map(|row| &row.changes);
@@ -310,6 +314,23 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         }
     }
     deviations
+}
+
+/// Drops the updates of planned resources whose new values are unknown, such as a hash with a random
+/// salt. Every plan finds them again, even after the interrupted apply has made them. If the task does
+/// run, the host still holds it to the plan.
+fn without_repeats(planned: &PlannedResult, found: &PlannedResult) -> PlannedResult {
+    let mut remaining = found.clone();
+    remaining.changes.retain(|change| {
+        let is_same =
+            |other: &PlannedChange| (&other.kind, &other.name) == (&change.kind, &change.name);
+        let is_unknown = |field: &PlannedField| field.partial == Some(PartialContent::Gaps);
+        change.action != Action::Update
+            || change.fields.is_empty()
+            || !change.fields.iter().all(is_unknown)
+            || !planned.changes.iter().any(is_same)
+    });
+    remaining
 }
 
 /// A task's saved result and its current result.

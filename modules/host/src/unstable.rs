@@ -13,6 +13,7 @@ pub use crate::firewall::simulation::iptables::{
 pub use crate::firewall::simulation::ufw::UfwEdit;
 pub use crate::firewall::unfiltered::declare_without_firewall;
 pub use crate::notes::{read_note, write_note};
+pub use crate::processes::effects::read_only::is_read_only_line;
 pub use crate::processes::session::enter_session;
 pub use crate::records::ledger::adoption::{Adoption, matches_label};
 pub use crate::records::ledger::drift::{DriftScope, Leftover};

@@ -69,6 +69,24 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_saved_plan_resumes_after_a_password_with_a_random_salt() {
+    let site = Site::new();
+    let tasks = r#"
+    - user: {name: console, password: "{{ 'example' | password_hash('sha512') }}"}
+    - shell: "[ -e /root/tried ] || { touch /root/tried; exit 1; }""#;
+    site.engine(0, "plan --out plan.json", tasks);
+    let apply = |args: &[&str]| {
+        let args = [&["apply", "--yes", "plan.json"], args].concat();
+        Program::engine(args, site.directory.path(), site.directory.path()).run()
+    };
+    apply(&[]).expect_exit(3);
+    let hash = site.sh("getent shadow console");
+    apply(&["--resume"]).expect_exit(0);
+    assert_eq!(site.sh("getent shadow console"), hash);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn the_ledgers_of_all_users_count() {
     let site = Site::new();
     let as_user = |name: &str| {

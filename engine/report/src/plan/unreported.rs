@@ -3,7 +3,7 @@
 
 use super::outline::format_machines;
 use super::text::{Style, format_hosts};
-use host::processes::effects::is_read_only_line;
+use host::unstable::is_read_only_line;
 use indexmap::IndexSet;
 use plan::Plan;
 use plan::unreported::Unreported;

@@ -4,6 +4,7 @@
 
 mod containers;
 mod line;
+pub(crate) mod read_only;
 mod sed;
 
 use formats::command_line::candidate_names;
@@ -371,12 +372,6 @@ pub(crate) fn modified_paths(argv: &[String], working_dir: &Path) -> Option<BTre
     let is_special =
         |path: &PathBuf| ["/dev", "/proc", "/sys"].iter().any(|root| path.starts_with(root));
     (!effects.anything && !effects.paths.iter().any(is_special)).then_some(effects.paths)
-}
-
-/// Returns true if a command line has literal arguments, and runs only programs that change nothing.
-#[doc(hidden)]
-pub fn is_read_only_line(line: &str) -> bool {
-    !has_unknown_part(line) && read_only_commands(&["sh", "-c", line].map(String::from)).is_some()
 }
 
 /// Returns the simple commands that `argv` runs, if all are read-only and have literal arguments.

@@ -21,11 +21,20 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
     {
         return Err(template_error(format!("salt_size must be an integer, not {size}")));
     }
-    let salt =
-        c.text(1, "salt")?.filter(|s| !s.is_empty()).map_or_else(|| scheme.random_salt(), Ok)?;
+    let salt = c.text(1, "salt")?.filter(|s| !s.is_empty());
+    let is_random = salt.is_none();
+    let salt = salt.map_or_else(|| scheme.random_salt(), Ok)?;
     let rounds = c.int(3, "rounds")?;
     let ident = c.text(4, "ident")?;
-    hash_password(scheme, &v.to_string(), &salt, rounds, ident.as_deref()).map(Value::from)
+    let password = v.to_string();
+    let hash = hash_password(scheme, &password, &salt, rounds, ident.as_deref())?;
+    if is_random {
+        crate::salted_hashes::record(
+            &hash,
+            format!("{scheme:?} {rounds:?} {ident:?} {password:?}"),
+        );
+    }
+    Ok(hash.into())
 })];
 
 /// A password hashing scheme.

@@ -7,7 +7,7 @@ use crate::apply::outcome::{PlannedCall, TaskOutcome, UnreportedChange};
 use crate::apply::run::connection_options::ConnectionOptions;
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
-use host::processes::effects::is_read_only_line;
+use host::unstable::is_read_only_line;
 use language::diagnostic::Kind as ErrorKind;
 use language::unstable::url_passwords;
 use plan::calls::{Call, CallLog, Caller, Doubt, Grant};

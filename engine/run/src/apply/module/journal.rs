@@ -54,6 +54,9 @@ pub(crate) fn build_step(
         ctx.task_info.name,
         Value::from(args).reveal_deep().to_json()
     );
+    let unsalted = language::unstable::without_random_salts(&digest_input);
+    let is_secret = is_secret || unsalted.is_some();
+    let digest_input = unsalted.unwrap_or(digest_input);
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
     let user_key = if is_secret { host::load_or_create_key() } else { None };
     if is_secret && user_key.is_none() {
