@@ -194,8 +194,10 @@ fn every_kind_of_kept_resource_is_work_left_until_it_is_settled() {
     let deployment = &mut ledger["deployments"][0];
     for (number, kind) in kinds.iter().enumerate() {
         let id = json!({"named": {"kind": kind, "key": number.to_string()}});
+        // That is how a module records a resource that it has changed without declaring it.
+        let claims = [json!({"id": id, "incidental": true})];
         let task =
-            json!({"name": kind, "module": "mysql_user", "identity": kind, "claims": [{"id": id}]});
+            json!({"name": kind, "module": "mysql_user", "identity": kind, "claims": claims});
         deployment["tasks"].as_array_mut().unwrap().push(task);
         let entry =
             json!({"kind": kind, "name": format!("left-{number}-over"), "origin": "existing"});

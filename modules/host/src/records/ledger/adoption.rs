@@ -79,7 +79,7 @@ impl Adoption {
                 .tasks
                 .iter()
                 .filter(|task| is_own(task))
-                .flat_map(|task| task.primary_claims().map(|claim| &claim.id))
+                .flat_map(|task| task.subject_claims().map(|claim| &claim.id))
                 .collect();
             let mut selected = HashSet::new();
             for (id, entry) in &mut deployment.resources {

@@ -566,7 +566,7 @@ impl Deployment {
             let entry = self.resources.get(*id);
             entry.is_some_and(|it| it.is_removal_due && !it.absent && it.kind() != Kind::Directory)
         };
-        let claims = dropped.into_iter().flat_map(TaskRecord::primary_claims);
+        let claims = dropped.into_iter().flat_map(TaskRecord::subject_claims);
         let mut due: IndexSet<&ResourceId> = claims.map(|claim| &claim.id).filter(is_due).collect();
         if !due.is_empty() {
             let claims = remaining.into_iter().flat_map(|task| &task.claims);
@@ -667,6 +667,13 @@ impl RecordedContent {
     }
 }
 
+impl Claim {
+    /// Returns true unless it is a by-product of its task. `has_primary` is true if the task declares anything.
+    pub(super) fn is_subject(&self, has_primary: bool) -> bool {
+        !self.incidental || !has_primary && self.id.is_named()
+    }
+}
+
 impl TaskRecord {
     /// Returns true if another host has delegated the task to this one.
     pub(super) fn is_delegated(&self) -> bool {
@@ -699,6 +706,13 @@ impl TaskRecord {
     /// Returns the claims on the resources that the task names.
     pub(super) fn primary_claims(&self) -> impl Iterator<Item = &Claim> {
         self.claims.iter().filter(|claim| !claim.incidental)
+    }
+
+    /// Returns the claims that are the task's purpose. Many modules, such as those for database logins,
+    /// declare nothing, so their resources are known only from their changes.
+    pub(super) fn subject_claims(&self) -> impl Iterator<Item = &Claim> {
+        let has_primary = self.primary_claims().next().is_some();
+        self.claims.iter().filter(move |claim| claim.is_subject(has_primary))
     }
 }
 

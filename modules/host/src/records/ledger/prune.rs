@@ -73,7 +73,7 @@ impl Ledger {
             for claim in task.claims.iter().rev() {
                 claimants.entry(&claim.id).or_default().push(FormerClaim {
                     task,
-                    is_incidental: claim.incidental,
+                    is_incidental: !claim.is_subject(has_primary),
                     is_companion: claim.incidental && has_primary,
                 });
             }
