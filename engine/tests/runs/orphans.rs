@@ -208,7 +208,7 @@ fn what_cannot_be_removed_is_named_until_it_is_settled() {
     );
     assert_eq!(project.lines("out/theirs"), ["new", "more", "other"]);
     project.run(2, PRUNE);
-    project.run(0, "project settle --yes -i hosts --project shop --resource line\t* --keep");
+    project.run(0, "project settle --yes -i hosts --project shop --resource *\t* --keep");
     assert!(!project.run(0, PRUNE).contains("no longer declared"));
 }
 

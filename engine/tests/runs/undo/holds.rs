@@ -12,7 +12,9 @@ const SMALL_STORE: [(&str, &str); 1] = [("ENGINE_UNDO_MEGABYTES", "1")];
 /// Undoes the last apply, and returns the list of what stays.
 fn partial_undo(project: &Project) -> String {
     let output = project.run(2, UNDO).replace(project.path("").to_str().unwrap(), "");
-    output.split_once("Cannot be undone:\n").unwrap().1.to_owned()
+    let (_, rest) = output.split_once("Cannot be undone:\n").unwrap();
+    // The results follow, with their times.
+    rest.split_inclusive('\n').take_while(|line| !line.starts_with("undo on ")).collect()
 }
 
 #[test]
