@@ -304,7 +304,10 @@ pub(crate) fn run_loop_lookup(
         Value::Unknown(label) if confinement::is_active() => {
             let mut builder = IdentityBuilder::default();
             builder.add_text(name.rsplit('.').next().unwrap_or(name));
-            builder.add_identity(&Identity::of_label(label));
+            let (label, _) = taint::run_isolated(|| {
+                frame.run_as_current(|| with_changed_variables(name, frame, label.to_string()))
+            });
+            builder.add_identity(&Identity::of_label(&label));
             identify_terms(terms, frame, &mut builder);
             Ok(Value::unknown(builder.finish().label()))
         }

@@ -64,6 +64,18 @@ fn a_lookup_plugin_may_read_every_changed_variable_of_its_host() {
 }
 
 #[test]
+fn a_loop_over_a_lookup_plugin_depends_on_changed_variables_too() {
+    let task = "\n    - {cron: {name: jobs, job: '{{ item }}'}, with_merged: jobs}";
+    let project = repository(&[
+        ("site.yaml", &playbook(task)),
+        ("lookup_plugins/merged.py", "class LookupModule: pass"),
+        ("group_vars/db", "extra_jobs: [backup]"),
+    ]);
+    edit(&project, "group_vars/db", "backup", "purge");
+    assert!(project.run(2, &format!("{DIFF} --detailed-exitcode")).contains("cron"));
+}
+
+#[test]
 fn a_new_variable_that_only_a_vault_may_define_is_named() {
     let project = repository(&[
         ("site.yaml", &playbook("\n    - copy: {dest: /etc/zone, content: '{{ token }} zone'}")),
