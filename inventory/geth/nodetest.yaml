@@ -9,7 +9,7 @@ geth:
       geth_context: test
       geth_network: dev
       # Keep this current, and test a new release here first. See github.com/ethereum/go-ethereum/releases.
-      geth_image: ethereum/client-go:v1.17.6
+      geth_image: ethereum/client-go:v1.17.10
       geth_storage: 1Gi
       geth_cpu: 250m
       geth_memory: 512Mi

@@ -8,7 +8,7 @@ geth:
       geth_context: production
       geth_network: mainnet
       # Keep this current: a node stops following its network at the next hard fork. See github.com/ethereum/go-ethereum/releases.
-      geth_image: ethereum/client-go:v1.17.6
+      geth_image: ethereum/client-go:v1.17.10
       geth_replicas: 3
       geth_storage: 2Ti
       geth_storage_class: ssd

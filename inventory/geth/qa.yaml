@@ -8,7 +8,7 @@ geth:
       geth_context: test
       geth_network: sepolia
       # Keep this current: a node stops following its network at the next hard fork. See github.com/ethereum/go-ethereum/releases.
-      geth_image: ethereum/client-go:v1.17.6
+      geth_image: ethereum/client-go:v1.17.10
       geth_replicas: 2
       geth_storage: 500Gi
       geth_rpc_service: LoadBalancer

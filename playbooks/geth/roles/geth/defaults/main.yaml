@@ -11,7 +11,7 @@ geth_namespace: geth-{{ inventory_hostname }}
 # mainnet, sepolia, hoodi, or dev (a private chain that creates a block for every transaction).
 geth_network: sepolia
 # Set this in the inventory, and keep it current: a node stops following its network at the next hard fork.
-geth_image: ethereum/client-go:v1.17.6
+geth_image: ethereum/client-go:v1.17.10
 # Extra arguments for geth, e.g. [--cache=4096].
 geth_options: []
 
