@@ -3,6 +3,9 @@
   hosts: swarm
   become: true
   gather_subset: ["!all"]
+  vars:
+    cluster_removes_hosts: >-
+      {{ 'absent' in ansible_play_hosts | map('extract', hostvars) | map(attribute='cluster_state', default='present') | list }}
   tasks:
     # The next play repeats these checks. Here they stop the run before a host is removed.
     - name: Inspect the cluster before removing hosts
@@ -12,8 +15,13 @@
       when:
         - cluster_state | default('present') == 'present'
         - groups['swarm'] | difference(ansible_play_hosts) | length > 0
-        - ansible_play_hosts | map('extract', hostvars) | map(attribute='cluster_state', default='present') | select('equalto', 'absent')
-          | list | length > 0
+        - cluster_removes_hosts
+
+    - name: Check the keepers' addresses before removing hosts
+      include_role:
+        name: gluster
+        tasks_from: observe
+      when: cluster_state | default('present') == 'present' and cluster_removes_hosts
 
     # Leaving the swarm stops the host's containers, which depend on all other components.
     - name: Remove the components
@@ -53,4 +61,11 @@
     - role: pgpool
       when: cluster_state == 'present'
     - role: stack
+      when: cluster_state == 'present'
+  # Copying the files can take long, so the database and the application are repaired first.
+  post_tasks:
+    - name: Wait for the files of replaced keepers
+      include_role:
+        name: gluster
+        tasks_from: filled
       when: cluster_state == 'present'

@@ -185,6 +185,65 @@ impl Cluster {
     }
 }
 
+/// Prints the checksums of the files under a brick or a mount point that `write_files` made.
+const LIST_FILES: &str = "find ssl var deep -type f | sort | xargs sha256sum";
+
+/// Writes a tree of shared files, and returns the output of `LIST_FILES`.
+fn write_files(cluster: &Cluster) -> String {
+    let fill = "for level in 1 2 3 4; do mkdir deep; cd deep; head -c 2M /dev/urandom | split -b 100K; done";
+    cluster.hosts.sh(1, &format!("cd /mnt/shared && ({fill}) && {LIST_FILES}"))
+}
+
+/// Asserts that a keeper's own brick has the files, without any help from the other bricks.
+#[track_caller]
+fn expect_brick(cluster: &Cluster, index: usize, files: &str) {
+    assert_eq!(cluster.hosts.sh(index, &format!("cd /var/lib/shared && {LIST_FILES}")), files);
+}
+
+/// Replaces swarm-0 in the inventory with a server at another address.
+fn expect_new_address_refused(cluster: &Cluster) {
+    cluster.write_inventory(4, "");
+    let path = cluster.checkout.path("inventory/swarm.yaml");
+    let text = std::fs::read_to_string(&path).unwrap();
+    let (head, hosts) = text.split_once("    swarm-0:\n").unwrap();
+    let (old, others) = hosts.split_at(hosts.find("    swarm-1:").unwrap());
+    let leaving = format!("    swarm-0:\n{old}      cluster_state: absent\n");
+    for old_entry in ["", &leaving] {
+        std::fs::write(&path, format!("{head}{others}{old_entry}")).unwrap();
+        let apply = cluster.engine(&["apply", "--yes"], "site.yaml", &[]).expect_exit(3);
+        let output = format!("{}{}", apply.out, apply.err);
+        assert!(output.contains("addresses cannot change"), "{output}");
+    }
+    cluster.hosts.sh(3, "test ! -e /var/lib/docker/swarm/docker-state.json");
+    cluster.write_inventory(3, "");
+    cluster.plan(0, &[]);
+}
+
+/// Cuts off the primary swarm-0 until swarm-1 has taken over, and then brings it back.
+fn bring_back_former_primary(cluster: &Cluster) {
+    let hosts = &cluster.hosts;
+    let expect_replicated = |word: &str| {
+        cluster.expect_written(2, word);
+        let read = "runuser -u postgres -- psql -p 5433 app -Atc 'SELECT word FROM words' || true";
+        let has_word = || (hosts.sh(2, read).trim() == word).then_some(());
+        let log = || hosts.sh(2, "tail -n 30 /var/log/postgresql/postgresql-15-main.log");
+        assert!(poll_for(Duration::from_secs(60), has_word).is_some(), "{word}: {}", log());
+    };
+    hosts.unplug(0).unwrap();
+    expect_replicated("promoted");
+    hosts.plug(0).unwrap();
+    let is_stopped =
+        || hosts.sh(0, "systemctl is-active postgresql@15-main || true") == "inactive\n";
+    let stopped = poll_for(Duration::from_secs(60), || is_stopped().then_some(()));
+    assert!(stopped.is_some(), "{}", hosts.sh(0, "journalctl -u postgresql-fence -n 20"));
+    // As after a reboot.
+    hosts.sh(0, "! systemctl start postgresql@15-main 2>&1");
+
+    hosts.sh(2, "systemctl restart postgresql@15-main");
+    expect_replicated("followed");
+    cluster.converge_and_check();
+}
+
 /// Replaces the built-in stack of a running four-host cluster with the user's own Compose files.
 fn deploy_compose_files(cluster: &Cluster) {
     let compose = conda::ensure_installed("docker-compose", &["docker-compose"])
@@ -316,25 +375,35 @@ fn three_servers_become_a_cluster_that_survives_one() {
         plan.err
     );
 
-    // The swarm leader, which is also the database primary, dies. The others continue, and a new
-    // host replaces it.
-    cluster.hosts.replace(0).unwrap();
-    close_ports(&cluster.hosts, 0);
-    cluster.expect_written(2, "two");
-    let leader = "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' 2>&1 || true";
-    let has_leader = |index| cluster.hosts.sh(index, leader).contains(" Leader");
-    let elected = poll_for(Duration::from_secs(180), || (1..3).all(has_leader).then_some(()));
-    assert!(elected.is_some(), "{}", cluster.hosts.sh(1, leader));
-    expect_refused(
-        &cluster.plan(3, &["--limit", "swarm-0"]),
-        "swarm-0",
-        "swarm-0 is not in the swarm yet",
-    );
-    let plan = cluster.plan(2, &[]);
-    let planned = plan.resources("swarm-0").join("\n");
-    ["pg_basebackup", "swarm swarm", "/etc/fstab"]
-        .iter()
-        .for_each(|part| assert!(planned.contains(part), "no {part}: {}", plan.out));
+    expect_new_address_refused(&cluster);
+    let files = write_files(&cluster);
+    bring_back_former_primary(&cluster);
+
+    // Two keepers die, one after the other. The first is the database primary.
+    for (lost, word) in [(1, "replaced"), (0, "two")] {
+        let name = format!("swarm-{lost}");
+        let survivors = [1 - lost, 2];
+        cluster.hosts.replace(lost).unwrap();
+        close_ports(&cluster.hosts, lost);
+        cluster.expect_written(2, word);
+        let leader = "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' 2>&1 || true";
+        let has_leader = |index: &usize| cluster.hosts.sh(*index, leader).contains(" Leader");
+        let elected =
+            poll_for(Duration::from_secs(180), || survivors.iter().all(has_leader).then_some(()));
+        assert!(elected.is_some(), "{}", cluster.hosts.sh(2, leader));
+        for index in survivors {
+            assert_eq!(cluster.hosts.sh(index, &format!("cd /mnt/shared && {LIST_FILES}")), files);
+        }
+        let refusal = format!("{name} is not in the swarm yet");
+        expect_refused(&cluster.plan(3, &["--limit", &name]), &name, &refusal);
+        let plan = cluster.plan(2, &[]);
+        let planned = plan.resources(&name).join("\n");
+        for part in ["pg_basebackup", "swarm swarm", "/etc/fstab"] {
+            assert!(planned.contains(part), "no {part}: {}", plan.out);
+        }
+        cluster.engine(&["apply", "--yes"], "site.yaml", &[]).expect_exit(0);
+        expect_brick(&cluster, lost, &files);
+    }
     cluster.converge_and_check();
     assert_eq!(
         (cluster.page(0).as_str(), cluster.hosts.sh(0, keys)),
@@ -343,7 +412,7 @@ fn three_servers_become_a_cluster_that_survives_one() {
     assert_eq!(
         cluster.hosts.sh(0, "docker node ls -q | wc -l").trim(),
         "3",
-        "the dead node is still listed"
+        "a dead node is still listed"
     );
 
     // A stopped service is reported, and the next apply repairs it.

@@ -6,10 +6,17 @@
   register: cluster_package_lists
   when: ansible_facts.pkg_mgr == 'apt'
 
+- name: List the installed packages
+  package_facts:
+  when: cluster_package_lists.matched | default(1) == 0
+
+# A host that has everything may have no access to a mirror.
 - name: Fetch the package lists
   apt:
     update_cache: true
-  when: cluster_package_lists.matched | default(1) == 0
+  when:
+    - cluster_package_lists.matched | default(1) == 0
+    - cluster_packages | select | reject('in', ansible_facts.packages) | list | length > 0
 
 - name: Add the package repositories
   yum_repository:

@@ -1,9 +1,15 @@
-- name: Check that this host's copy is complete
+# GlusterFS notices that a brick lacks a file only if the file is marked, or when a client looks it up.
+- name: Look up every shared file
+  command: find {{ gluster_mount | quote }} -ignore_readdir_race -size -0
+  changed_when: false
+  when: cluster_keeps
+
+- name: Check that every brick is complete
   shell: "{{ gluster_heal_check }}"
   register: gluster_healed
   until: gluster_healed.rc == 0
-  retries: 12
-  delay: 5
+  retries: "{{ cluster_timeout | int // 3 }}"
+  delay: 3
   changed_when: false
   when: cluster_keeps
 

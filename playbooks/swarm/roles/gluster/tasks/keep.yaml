@@ -25,13 +25,17 @@
 
 - name: Rejoin with the host's previous identity
   include_tasks: return.yaml
-  when: gluster_known | length > 0 and not gluster_seen.stat.exists
+  when: gluster_returns
 
 - name: Run GlusterFS
   service:
     name: glusterd
     state: started
     enabled: true
+
+- name: Start filling the empty brick
+  include_tasks: fill.yaml
+  when: gluster_is_incomplete
 
 - name: Bring the hosts together
   gluster_peer:

@@ -3,6 +3,11 @@
     path: "{{ gluster_home }}/glusterd.info"
   register: gluster_seen
 
+- name: Check whether the brick is still being filled
+  stat:
+    path: "{{ gluster_incomplete_marker }}"
+  register: gluster_marker
+
 - name: Read the volume's definition
   slurp:
     src: "{{ gluster_home }}/vols/{{ gluster_volume }}/info"
@@ -10,16 +15,16 @@
   failed_when: false
   when: gluster_seen.stat.exists
 
-# GlusterFS and Pgpool know a keeper by its address and its place in the group.
+# GlusterFS and Pgpool identify a keeper by its address.
 - name: Check that the keepers have their addresses
   assert:
-    that: gluster_lost | length == 0
+    that: gluster_brick_addresses | symmetric_difference(gluster_servers) | length == 0
     fail_msg: >-
-      the volume has a copy on {{ gluster_lost | join(', ') }}, which is not among the first three hosts of the group. To replace a keeper,
-      give the new server the name, address and place in the inventory of the old one, and apply again
+      the keepers' addresses cannot change: the volume is on {{ gluster_brick_addresses | join(', ') }}, but the inventory has
+      {{ gluster_servers | join(', ') }}. To replace a keeper, assign the old server's private address to the new one, keep its name
+      and place in the inventory, and apply again
     quiet: true
   vars:
-    gluster_lost: >-
-      {{ gluster_definition.content | b64decode | regex_findall('(?m)^brick-[0-9]+=(.+):-') | difference(gluster_servers) }}
+    gluster_brick_addresses: "{{ gluster_definition.content | b64decode | regex_findall('(?m)^brick-[0-9]+=(.+):-') }}"
   any_errors_fatal: true
   when: gluster_definition.content is defined

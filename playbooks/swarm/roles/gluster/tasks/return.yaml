@@ -1,4 +1,4 @@
-# A host that lost all its data gets the identity that its peers have on record, and an empty brick that they heal.
+# A host that lost all its data gets the identity that its peers have on record.
 - name: Read the volume's details from another host
   command: gluster --xml volume info {{ gluster_volume }}
   delegate_to: "{{ gluster_first }}"
@@ -6,21 +6,18 @@
   changed_when: false
   check_mode: false
 
-- name: Set the volume ID on the empty brick
-  command: setfattr -n trusted.glusterfs.volume-id -v 0x{{ gluster_volume_id | replace('-', '') }} {{ gluster_brick }}
-
-- name: Prepare the brick for healing
-  file:
-    path: "{{ gluster_brick }}/.glusterfs"
-    state: directory
-    mode: "0700"
-  notify: Fill the copy
-
 - name: Create the peers directory
   file:
     path: "{{ gluster_home }}/peers"
     state: directory
     mode: "0755"
+
+# The file remains until the brick is complete, so that the next apply finishes an interrupted replacement.
+- name: Mark the brick as incomplete
+  copy:
+    content: ""
+    dest: "{{ gluster_incomplete_marker }}"
+    mode: "0644"
 
 - name: Write the entry for one peer
   copy:

@@ -4,24 +4,23 @@ gluster_home: /var/lib/glusterd
 gluster_known: >-
   {{ cluster_keepers | map('extract', hostvars) | selectattr('gluster_seen.stat', 'defined') | selectattr('gluster_seen.stat.exists')
      | map(attribute='inventory_hostname') | list }}
+gluster_returns: "{{ gluster_known | length > 0 and not gluster_seen.stat.exists }}"
+gluster_incomplete_marker: "{{ gluster_home }}/incomplete-brick"
+gluster_is_incomplete: "{{ cluster_keeps and (gluster_returns or gluster_marker.stat.exists) }}"
 # The host that runs cluster-wide commands.
 gluster_first: "{{ (gluster_known + cluster_keepers) | first }}"
 gluster_servers: "{{ cluster_keepers | map('extract', cluster_addresses) | list }}"
 gluster_source: "{{ 'localhost' if cluster_keeps else gluster_servers | first }}:/{{ gluster_volume }}"
 gluster_options: "_netdev,{{ 'x-systemd.requires=glusterd.service' if cluster_keeps else 'backup-volfile-servers=' ~ gluster_servers[1:] | join(':') }}"
 # The volume's details as reported by another host.
-gluster_volume_id: "{{ gluster_told.stdout | regex_search('<id>([^<]+)</id>', '\\1') | first }}"
 gluster_host_ids: "{{ dict(gluster_told.stdout | regex_findall('<brick uuid=\"([^\"]+)\">([^/<]+):/') | map('reverse') | map('list')) }}"
-# Prints what this host's brick lacks, and fails if that is anything. `heal info` alone lists only the files that GlusterFS has found so far;
-# looking at each file through the mount makes it find them.
+# Fails unless every brick is connected and has nothing left to heal. A count can miss files that are found while it is taken, so it is
+# repeated. Each `heal` may descend only one level of directories.
 gluster_heal_check: |
-  set -e
-  cd {{ gluster_mount | quote }}
-  missing=$(find . -exec sh -c 'for path; do
-    { [ -e "$0/$path" ] || [ -L "$0/$path" ]; } && { [ -L "$path" ] || [ ! -s "$path" ] || [ -s "$0/$path" ]; } || echo "$path"
-  done' {{ gluster_brick | quote }} {} +)
-  entries=$(gluster volume heal {{ gluster_volume }} info)
-  [ -z "$missing" ] && ! echo "$entries" | grep '^Number of entries: [1-9]' && exit
-  echo "$missing" | head
-  gluster volume heal {{ gluster_volume }}
-  exit 1
+  for attempt in 1 2; do
+    counts=$(gluster volume heal {{ gluster_volume }} info summary | grep '^Total Number of entries:')
+    if [ -z "$counts" ] || echo "$counts" | grep -v ': 0$'; then
+      gluster volume heal {{ gluster_volume }}
+      exit 1
+    fi
+  done

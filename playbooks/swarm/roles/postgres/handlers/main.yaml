@@ -1,3 +1,7 @@
+- name: Reload systemd
+  systemd:
+    daemon_reload: true
+
 - name: Restart PostgreSQL
   service:
     name: "{{ postgres_unit }}"

@@ -5,6 +5,12 @@
     state: closed
   when: cluster_firewall | bool and cluster_keeps
 
+- name: Remove the fencing service
+  systemd_unit:
+    name: postgresql-fence
+    state: absent
+  when: cluster_keeps
+
 - name: Remove PostgreSQL
   package:
     name: "{{ postgres_packages }}"
@@ -16,5 +22,5 @@
   file:
     path: "{{ item }}"
     state: absent
-  loop: ["{{ postgres_data | dirname }}", "{{ postgres_etc | dirname }}"]
+  loop: ["{{ postgres_data | dirname }}", "{{ postgres_etc | dirname }}", "{{ postgres_drop_in }}", "{{ postgres_timeline_check }}"]
   when: cluster_keeps

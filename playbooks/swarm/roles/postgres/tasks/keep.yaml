@@ -39,6 +39,9 @@
     mode: "0644"
   notify: Reload PostgreSQL
 
+- name: Fence former primaries
+  import_tasks: fence.yaml
+
 # This precedes server.conf, because the next run takes a server with that file and without standby.signal for a primary.
 - name: Check that there is a primary to copy
   assert:

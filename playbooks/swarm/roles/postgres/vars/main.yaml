@@ -1,6 +1,8 @@
 postgres_etc: /etc/postgresql/{{ postgres_version }}/main
 postgres_data: "{{ cluster_system.postgres_data }}"
 postgres_unit: "{{ cluster_system.postgres_unit }}"
+postgres_drop_in: /etc/systemd/system/{{ postgres_unit }}.service.d/fence.conf
+postgres_timeline_check: /usr/local/sbin/postgresql-check-timeline
 postgres_seats: "{{ cluster_keepers | map('extract', hostvars) | selectattr('postgres_seat', 'defined') | map(attribute='postgres_seat') | list }}"
 # If several servers accept writes, the most recently promoted server is the primary.
 postgres_primary: >-

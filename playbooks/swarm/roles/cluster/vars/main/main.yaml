@@ -11,6 +11,10 @@ cluster_addresses: >-
   {%- endfor -%}
   {{ all }}
 cluster_keeps: "{{ inventory_hostname in cluster_keepers }}"
+# The packages that the roles install on a Debian-family host.
+cluster_packages: >-
+  {{ [swarm_package, gluster_client_package, pgpool_package, 'postgresql-client-' ~ postgres_version, 'openssl']
+     + ([cluster_system.arping] if pgpool_virtual_ip else []) + ([gluster_package] + postgres_packages if cluster_keeps else []) }}
 cluster_in_run: "{{ cluster_hosts | select('in', ansible_play_hosts) | list }}"
 # Keepers that are not in this run, and those of them that can be inspected by delegation.
 cluster_missing_keepers: "{{ cluster_keepers | select('in', cluster_missing) | list }}"
