@@ -446,10 +446,21 @@ fn the_model_survives_the_undo_of_a_rolling_change() {
     cluster.train(3, "kept");
     cluster
         .converge(&["-e", r#"{"zookeeper_heap": "200m", "jubatus_environment": {"TZ": "UTC"}}"#]);
-    cluster.engine(&["undo", "--yes"], &["playbooks/jubatus/site.yaml"], &[]).expect_exit(0);
+    let undo = || cluster.engine(&["undo", "--yes"], &["playbooks/jubatus/site.yaml"], &[]);
+    undo().expect_exit(0);
     cluster.expect_model(3, &["kept"]);
     cluster.check();
     cluster.plan(&[], 0);
+
+    // An undo stops at a server that runs, but does not serve.
+    cluster.converge(&["-e", "zookeeper_heap=200m"]);
+    let drop_in = "/run/systemd/system/zookeeper.service.d";
+    let hang = "[Service]\\nExecStart=\\nExecStart=/bin/sleep infinity\\n";
+    let line =
+        format!("mkdir {drop_in}; printf '{hang}' >{drop_in}/hang.conf; systemctl daemon-reload");
+    cluster.hosts.sh(0, &line);
+    let stopped = undo().expect_exit(3);
+    assert!(stopped.err.contains("is not ready"), "{}{}", stopped.out, stopped.err);
 }
 
 #[test]

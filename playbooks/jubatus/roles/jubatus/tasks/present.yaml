@@ -70,6 +70,14 @@
   include_tasks: restart.yaml
   when: jubatus_state == 'started'
 
+- name: Declare the servers' readiness checks for undo and drift
+  import_tasks: server_units.yaml
+  vars:
+    jubatus_unit_ports: "{{ jubatus_ports }}"
+    jubatus_restart_now: false
+    jubatus_must_listen: true
+  when: jubatus_state == 'started' and not jubatus_uses_jubactl
+
 - name: Run the proxy under systemd
   systemd_unit:
     name: "{{ jubatus_server }}_proxy"
@@ -82,6 +90,9 @@
       RestartSec: 1
     install:
       WantedBy: multi-user.target
+    ready_port: "{{ jubatus_proxy_port }}"
+    ready_host: "{{ jubatus_address }}"
+    ready_timeout: "{{ jubatus_timeout }}"
 
 # The hosts that are removed next may have the only other copies of the model.
 - name: Wait until the servers have the model

@@ -16,5 +16,9 @@
     watch:
       - "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
     restart_on_change: "{{ jubatus_restart_now }}"
+    # A server that still awaits its restart may listen on another address.
+    ready_port: "{{ item if jubatus_must_listen | default(jubatus_restart_now) else omit }}"
+    ready_host: "{{ jubatus_address }}"
+    ready_timeout: "{{ jubatus_timeout }}"
   loop: "{{ jubatus_unit_ports }}"
   register: jubatus_servers

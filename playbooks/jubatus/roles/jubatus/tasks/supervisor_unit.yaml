@@ -15,4 +15,6 @@
       - "{{ jubatus_home }}/{{ jubatus_type }}-{{ jubatus_name }}.json"
       - "{{ jubatus_path }}/{{ jubatus_server }}"
     restart_on_change: "{{ jubatus_restart_now }}"
+    ready_port: "{{ jubatus_visor_port }}"
+    ready_timeout: "{{ jubatus_timeout }}"
   register: jubatus_supervisor

@@ -29,10 +29,17 @@
   register: zookeeper_package_lists
   when: ansible_facts.pkg_mgr == 'apt'
 
+- name: List the installed packages
+  package_facts:
+  when: zookeeper_package_lists.matched | default(1) == 0
+
+# A host that has everything may have no access to a mirror.
 - name: Fetch the package lists
   apt:
     update_cache: true
-  when: zookeeper_package_lists.matched | default(1) == 0
+  when:
+    - zookeeper_package_lists.matched | default(1) == 0
+    - zookeeper_package not in ansible_facts.packages
 
 - name: Install ZooKeeper
   package:
@@ -101,3 +108,9 @@
 
 - name: Wait until the ensemble has a leader
   include_tasks: elected.yaml
+
+- name: Declare the server's readiness check for undo and drift
+  import_tasks: unit.yaml
+  vars:
+    zookeeper_restart_now: false
+    zookeeper_must_serve: true

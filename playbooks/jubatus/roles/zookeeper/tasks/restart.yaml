@@ -19,6 +19,7 @@
       import_tasks: unit.yaml
       vars:
         zookeeper_restart_now: true
+        zookeeper_must_serve: true
 
     - name: Wait until the restarted server is in service
       uri:

@@ -19,5 +19,9 @@
       - /etc/zookeeper/conf/zoo.cfg
       - "{{ zookeeper_data }}/myid"
     restart_on_change: "{{ zookeeper_restart_now }}"
+    # The first servers of an ensemble cannot be ready before the others have started.
+    ready_url: "{{ zookeeper_admin if zookeeper_must_serve | default(false) else omit }}"
+    ready_pattern: "{{ zookeeper_serving_pattern if zookeeper_must_serve | default(false) else omit }}"
+    ready_timeout: "{{ zookeeper_timeout }}"
   throttle: 1
   register: zookeeper_unit
