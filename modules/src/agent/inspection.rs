@@ -2,6 +2,7 @@
 
 use super::ModuleLookup;
 use super::work::run_module;
+use contract::module::Foresight;
 use host::Host;
 use host::overlay::creators::HostObject;
 use protocol::change::{Action, Change, Field};
@@ -58,8 +59,10 @@ fn inspect(
             // A running service keeps adding files to its directories.
             host.summarise_trees();
             run_module(find, host, &request.module, &request.args).map(|outcome| {
-                read_only_result =
-                    crate::registry::is_read_only(&request.module).then_some(outcome.returns);
+                // The registry would link every module into the core agent.
+                let only_reads =
+                    find(&request.module).is_some_and(|it| it.foresight == Foresight::Reads);
+                read_only_result = only_reads.then_some(outcome.returns);
                 Outcome::new()
             })
         }

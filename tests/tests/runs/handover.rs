@@ -237,3 +237,10 @@ fn waits_end_when_the_started_service_has_died() {
         assert_eq!(fixture.agents(), BOTH_AGENTS);
     }
 }
+
+/// One reference to the module registry links all modules into the core agent.
+#[test]
+fn the_core_agent_is_much_smaller_than_the_full_one() {
+    let [core, full] = BOTH_AGENTS.map(|name| binary_path(name).metadata().unwrap().len());
+    assert!(core * 4 < full * 3, "{core} and {full} bytes");
+}
