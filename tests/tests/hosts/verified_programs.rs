@@ -440,3 +440,16 @@ fn the_service_module_reports_an_outdated_unit_file_and_a_crash_loop() {
     poll_until(|| (restarts() >= 2).then_some(())).expect("systemd restarts the service");
     expect_failure(&site.engine(&["drift", "-i", "hosts.yaml"]), "crash-looping -> started");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn an_undo_of_an_upgrade_shows_both_versions() {
+    let site = Site::new();
+    site.hosts.sh(0, r"for v in 1.1 1.2; do printf '#!/bin/sh\necho %s\n' $v >/srv/$v; done; install /srv/1.1 /usr/local/bin/app");
+    let task =
+        json!({"binary": {"name": "app", "src": "/srv/1.2", "remote_src": true, "version": "1.2"}});
+    site.apply(&task).expect_exit(0);
+    let undo = site.run(&["undo", "--yes"], &task).expect_exit(0).printed();
+    assert!(undo.contains("version 1.2 -> 1.1"), "{undo}");
+    assert_eq!(site.hosts.sh(0, "app"), "1.1\n");
+}

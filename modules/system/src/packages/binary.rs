@@ -158,8 +158,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut program = NewProgram { args, path: &path, content, desired };
     program.spare_link_target(host)?;
     program.check(host, version.as_ref(), installed)?;
+    if let Some(version) = &previous_version {
+        host.note_version(&path, version)?;
+    }
     let backup_path = program.install(host)?;
     if let Some(version) = &args.version {
+        host.note_version(&path, version)?;
         host.show_versions(previous_version, version);
     }
     provenance::write_version(args, host, &path, false)?;

@@ -29,5 +29,6 @@ pub use messages::{
     LedgerRun, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits, UndoRecording,
     UndoStep,
 };
+pub(crate) use observe::content_identity;
 pub(super) use restore::PreparedUndoStep;
 pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};

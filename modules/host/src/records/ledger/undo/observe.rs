@@ -89,6 +89,16 @@ pub(super) fn observe(
     }
 }
 
+/// Returns what identifies the content of a file in undo data, or `None` if there is no such file.
+pub(crate) fn content_identity(
+    host: &mut Host,
+    path: &Path,
+) -> Result<Option<String>, ModuleError> {
+    let resolved = host.files().resolve_recording_links(path, true, &mut Vec::new())?;
+    let state = observe_path(host, &resolved, ObserveOptions::CONTENT)?.state;
+    Ok(state.and_then(|mut fields| fields.remove(CONTENT_FIELD)))
+}
+
 /// Returns the state of a resource that consists of text, and does not exist if that is empty.
 fn text_observation(text: &str) -> Observation {
     if text.is_empty() {

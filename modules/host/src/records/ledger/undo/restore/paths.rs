@@ -287,6 +287,11 @@ impl<'a> Restorer<'a> {
             |metadata| metadata.restored = restored,
             |host| host.files().converge(path, &desired),
         )?;
+        let is_program = matches!(desired.mode, Some(Mode::Bits(mode)) if mode & 0o111 != 0);
+        if is_program && matches!(desired.entry, Some(Entry::File(_))) {
+            let current_hash = current.as_ref().map(|state| field(state, CONTENT_FIELD));
+            self.host.show_noted_versions(current_hash, field(wanted, CONTENT_FIELD));
+        }
         require_fully_restored(&target)
     }
 }
