@@ -267,10 +267,31 @@ impl PlannedChange {
                 && field.partial == Some(PartialContent::Gaps)
                 && field.both_sides().is_some_and(|(old, new)| may_be_same_text(&old, &new))
         };
-        let is_uncertain = self.brought_by.is_none()
-            && !self.fields.is_empty()
-            && self.fields.iter().all(|field| is_word_diff(field) || may_be_same(field));
+        let is_uncertain = match self.brought_by {
+            Some(_) => self.may_be_done_by_earlier_task(),
+            None => {
+                !self.fields.is_empty()
+                    && self.fields.iter().all(|field| is_word_diff(field) || may_be_same(field))
+            }
+        };
         is_uncertain.then_some("may need no change")
+    }
+
+    /// Returns false for a restart or a command, and for a file's whole content, which a package is
+    /// unlikely to match.
+    fn may_be_done_by_earlier_task(&self) -> bool {
+        let is_needed_anyway = |field: &PlannedField| match field.name.as_str() {
+            "state" => matches!(field.after.as_str(), Some("restarted" | "reloaded" | "remounted")),
+            "content" => {
+                field.partial.is_none()
+                    && (field.diff.is_some()
+                        || field.after.as_str().is_some_and(|it| !it.is_empty()))
+            }
+            _ => false,
+        };
+        self.action != Action::Run
+            && self.resource_kind() != Kind::PackageLists
+            && !self.fields.iter().any(is_needed_anyway)
     }
 
     /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a

@@ -226,6 +226,16 @@ impl Overlay {
         self.nodes.keys().any(affects_login) || self.last_opaque_step().is_some()
     }
 
+    /// Returns true if the plan may change who can become another user, or with which password.
+    #[doc(hidden)]
+    pub fn may_change_privileges(&self) -> bool {
+        let rules =
+            ["/etc/sudoers", "/etc/sudoers.d", "/etc/doas.conf", "/etc/pam.d", "/etc/polkit-1"];
+        self.nodes.keys().any(|path| rules.iter().any(|rule| path.starts_with(rule)))
+            || self.states_of("user").next().is_some()
+            || self.last_opaque_step().is_some()
+    }
+
     /// Returns the home directory of a user that this plan creates, if it is known.
     pub fn home_of(&self, name: &str) -> Option<&str> {
         self.state("user", name)?.get("home")?.as_str().filter(|home| !home.is_empty())

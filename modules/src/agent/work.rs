@@ -422,6 +422,12 @@ fn execute_request(
     );
     let suspended_plan = (mode == Mode::ApplyDuringPlan).then(|| host.suspend_plan());
     let mut response = Response { id, ..Response::default() };
+    if live
+        && !registry::traits(&module).only_touches_files
+        && !registry::traits(&module).manages_service
+    {
+        host.wait_for_starting_services();
+    }
     host.begin_module_run(live, environment);
     host.set_python_candidates(python_candidates);
     tracked.into_iter().for_each(|task| host.track(task));

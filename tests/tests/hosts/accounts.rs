@@ -1,6 +1,7 @@
 //! Local users: their groups, their homes, and the agents that run as them.
 
 use tests::tasks::HostFixture;
+use tests::{Hosts, Program};
 
 #[test]
 #[ignore = "needs test hosts"]
@@ -67,4 +68,41 @@ fn a_plan_sees_the_directory_and_files_of_a_new_key() {
 - copy: {dest: /srv/key, content: '{{ key.content | b64decode }}'}",
     );
     host.sh("cmp /srv/key /home/dba/.ssh/id_rsa.pub");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_plan_continues_with_the_sudo_rule_that_it_adds() {
+    let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().expect("a directory"));
+    hosts.sh(0, "echo carol:first-password | chpasswd");
+    let write =
+        |name: &str, text: &str| std::fs::write(directory.path().join(name), text).expect("a file");
+    let engine =
+        |arguments: &[&str]| Program::engine(arguments, directory.path(), directory.path()).run();
+    write("hosts.yaml", &hosts.inventory("carol"));
+    for (path, code) in [("/srv/unrelated", 3), ("/etc/sudoers.d/zz-carol", 0)] {
+        let site = format!(
+            "- {{hosts: all, become: true, vars: {{ansible_become_password: first-password}},
+   tasks: [copy: {{dest: {path}, content: \"carol ALL=(ALL) NOPASSWD:ALL\\n\", mode: '0440'}}]}}
+- {{hosts: all, become: true, tasks: [copy: {{dest: /etc/app.conf, content: x}}]}}"
+        );
+        write("site.yaml", &site);
+        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(code);
+    }
+    engine(&["apply", "plan.json"]).expect_exit(0);
+    assert_eq!(hosts.sh(0, "cat /etc/app.conf"), "x");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn another_users_next_task_gets_a_new_login() {
+    let host = HostFixture::new(&[]);
+    let tasks = "
+- {shell: ulimit -n >~/before, become: true, become_user: carol}
+- shell: echo 'carol - nofile 321' >/etc/security/limits.d/carol.conf; usermod -aG adm carol
+- {shell: (ulimit -n; id -Gn) >~/after, become: true, become_user: carol}
+- shell: sleep 1; pkill -f '[r]ead -r line' || true
+- {shell: echo again >>~/after, become: true, become_user: carol}";
+    host.engine(&["apply", "--yes"], tasks).expect_exit(0);
+    assert_eq!(host.sh("cat ~carol/after"), "321\ncarol adm\nagain");
 }

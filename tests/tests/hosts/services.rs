@@ -177,3 +177,16 @@ fn a_mask_applies_to_the_alias_and_not_to_its_target() {
         assert!(again.contains("no changes"), "{again}");
     }
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_command_waits_for_a_service_that_is_still_starting() {
+    let hosts = Hosts::for_test(1, &[]);
+    hosts.sh(
+        0,
+        r#"printf '%s\n' [Service] 'ExecStart=/bin/sh -c "timeout 0.4 cat /dev/zero >/dev/null; touch /run/up; exec sleep infinity"' \
+          >/etc/systemd/system/slow.service"#,
+    );
+    let tasks = "[systemd: {name: slow, state: started}, command: test -e /run/up]";
+    Site::new(&hosts, &format!("- {{hosts: all, gather_facts: false, tasks: {tasks}}}")).apply(&[]);
+}

@@ -1,15 +1,16 @@
-//! Plans tasks for users and logins that do not exist until the plan is applied.
+//! Plans tasks for users, logins and privileges that do not exist until the plan is applied.
 
 use super::{Host, SentRequest};
 use crate::Shared;
-use crate::agent::await_response;
+use crate::agent::{Agent, await_response};
 use host::overlay::Overlay;
 use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
 use protocol::change::Action;
 use protocol::messages::{Response, Status};
 use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
-use protocol::wire::{Completion, Request};
+use protocol::wire::{Completion, Mode, Request};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use transport::bus::Bus;
@@ -98,6 +99,40 @@ impl Host {
             Become { method: method.into(), user, exe: None, flags: None, password: None }
         });
         Some(other_connection.send_request(shared, user.or(become_login.as_ref()), request).await)
+    }
+
+    /// Returns the running agent of `user`, if `become` has failed with these settings but may work after
+    /// earlier planned changes. Only a plan has an overlay.
+    pub(super) async fn agent_for_future_become(
+        &self,
+        shared: &Shared,
+        user: &Become,
+        error: &Diagnostic,
+    ) -> Option<Arc<Agent>> {
+        let agent = self.live_agents().into_iter().find(|agent| agent.user == user.user)?;
+        let overlay_holder =
+            self.overlay_holders.overlay_holder_for(&self.started_agents()).await?;
+        let overlay = Overlay::parse(&overlay_holder.take_overlay().await.ok()?).ok()?;
+        if !overlay.may_change_privileges() {
+            return None;
+        }
+        lock(&self.future_becomes).push(user.clone());
+        shared.emit_warning(format!(
+            "{}: planning continues with an earlier task's settings, because earlier tasks of the apply may enable these",
+            error.summary
+        ));
+        Some(agent)
+    }
+
+    /// Before the first request of an apply, makes the `become` settings that have failed in its plan start
+    /// an agent again. In the plan, keeps a request from asking what the apply could not repeat in advance.
+    pub(super) fn account_for_future_becomes(&self, user: Option<&Become>, request: &mut Request) {
+        let mut users = lock(&self.future_becomes);
+        if request.mode == Mode::Apply {
+            users.drain(..).for_each(|user| _ = self.agents().remove(&Some(user)));
+        } else if user.is_some_and(|user| users.contains(user)) {
+            request.planning.reports_present_changes = false;
+        }
     }
 
     /// Returns the same host over another SSH or bus connection that has a live agent.

@@ -48,7 +48,10 @@ impl Attributes {
             return attributes;
         }
         for field in change.notable_fields() {
-            let name = escape::escape_single_line(&field.name);
+            let name = match field.name.as_str() {
+                protocol::change::DIRECTORY_CONTENTS_FIELD => "recursively".into(),
+                name => escape::escape_single_line(name),
+            };
             if let Some(size) = binary_content_size(field).filter(|_| !shows_context) {
                 if !outline::is_replaced_by_versions(change, field) {
                     let label =

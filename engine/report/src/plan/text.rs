@@ -237,7 +237,8 @@ pub(super) fn summary_counts(plan: &Plan) -> Vec<String> {
         let count = match entry[0].action {
             Action::Update => &mut totals.update,
             Action::Delete => &mut totals.delete,
-            Action::Create | Action::Run => continue,
+            Action::Create => &mut totals.create,
+            Action::Run => continue,
         };
         if entry.iter().all(|change| change.uncertainty_note().is_some()) {
             *count -= 1;

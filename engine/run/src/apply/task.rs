@@ -37,6 +37,7 @@ use language::template::Condition;
 use language::yaml::Node;
 use plan::event::{Changed, Event, Fingerprint, Notice, Status};
 use playbook::{Task, short_name};
+use protocol::change::Change;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -306,9 +307,10 @@ fn apply_outcome(
             (None, Some(_)) => Ok(ctx.notified_handlers(&ctx.scope).unwrap_or_default()),
             (None, None) => ctx.notified_handlers(&ctx.scope),
         };
-        // The change may already have happened by apply time, but it is planned like any other.
-        let is_planned = outcome.is_certain_to_run
-            && outcome.changes.iter().any(|c| !c.is_certain() && !c.may_change_nothing());
+        // A file changes although a part of its new content is unknown.
+        let is_partly_known =
+            |it: &Change| it.brought_by.is_none() && !it.is_certain() && !it.may_change_nothing();
+        let is_planned = outcome.is_certain_to_run && outcome.changes.iter().any(is_partly_known);
         let is_certain = outcome.changed == Changed::Yes
             || is_planned
             || unknown::definitely_runs_command(ctx, &outcome);

@@ -54,6 +54,9 @@ impl Files<'_> {
         } else {
             0
         };
+        // Whatever may have created a directory has then created its parents too.
+        let parents_creator = steps.last().filter(|_| parent_count > 0);
+        let parents_creator = parents_creator.and_then(|step| self.possible_creator(step));
         for (index, step) in steps.into_iter().enumerate() {
             let creator = self.possible_creator(&step);
             let package = self.installing_package(&step.resolved);
@@ -67,10 +70,13 @@ impl Files<'_> {
                 self.record_new_directory(&step.resolved);
             }
             self.host.track_path_change(&step.resolved, &step.change);
-            let change = match creator {
+            let mut change = match creator {
                 Some(creator) => self.with_unknown_old_values(&step, creator),
                 None => self.with_expected_old_values(step.change, package),
             };
+            if index < parent_count && change.brought_by.is_none() {
+                change.brought_by = parents_creator.as_ref().map(|it| it.creator.clone());
+            }
             if !self.host.live {
                 self.mark_attributes_known(&step.resolved, desired);
                 if change.action == Action::Create {

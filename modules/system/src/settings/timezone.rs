@@ -80,11 +80,11 @@ fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> 
     };
     let differs = !current_target.as_deref().is_some_and(points_to_zone);
     if differs {
-        // Remove it first, since it may be a copy of the zone file instead of a symlink.
-        host.files().converge(
-            &link,
-            &DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() },
-        )?;
+        // It may be a copy of the zone file, which a link cannot replace.
+        if current_target.is_none() {
+            let absent = DesiredPath { entry: Some(Entry::Absent), ..DesiredPath::default() };
+            host.files().converge(&link, &absent)?;
+        }
         // Use a relative link, as timedatectl does.
         let target = if host.runs_systemd() {
             Path::new("..").join(target.strip_prefix("/").unwrap_or(&target))

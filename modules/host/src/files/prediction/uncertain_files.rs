@@ -22,7 +22,7 @@ pub(in crate::files) type PartialContentDiff = (Value, Option<Vec<u8>>);
 
 /// The earlier task that may have produced a step's file, as a noun phrase.
 pub(in crate::files) struct FileCreator {
-    creator: String,
+    pub(in crate::files) creator: String,
     /// True if the plan knows that the file exists, and only part of its content comes from that
     /// task.
     is_partly_known: bool,

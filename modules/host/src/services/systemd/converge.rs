@@ -1,5 +1,6 @@
 //! Converges a unit's masked, enabled and running state.
 
+use super::settling::wait_until_settled;
 use super::*;
 use crate::files::FileKind;
 
@@ -360,6 +361,9 @@ impl Units<'_> {
         {
             return Err(self.action_error(verb, name, &Output { code: 0, ..Output::default() }));
         }
+        if self.host.is_live() && !stopped {
+            self.host.note_starting_service(unit);
+        }
         Ok(())
     }
 
@@ -385,17 +389,6 @@ impl Units<'_> {
         }
         Ok(())
     }
-}
-
-/// Waits until a unit has been active for as long as Ansible takes between two tasks. A daemon such as
-/// Apache counts as started before it can handle a reload.
-fn wait_until_settled(unit: &Unit) {
-    const SETTLING_TIME: std::time::Duration = std::time::Duration::from_millis(1500);
-    let Ok(micros) = unit.property("ActiveEnterTimestampMonotonic").parse() else { return };
-    let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
-    let now = std::time::Duration::try_from(now).unwrap_or_default();
-    let age = now.saturating_sub(std::time::Duration::from_micros(micros));
-    std::thread::sleep(SETTLING_TIME.saturating_sub(age));
 }
 
 /// Returns a placeholder for a unit of unknown state that the earlier planned action `creator` may

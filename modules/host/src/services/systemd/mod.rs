@@ -8,6 +8,7 @@ pub(crate) mod inputs;
 pub(crate) mod readiness;
 pub(crate) mod recently_started;
 mod reload;
+mod settling;
 mod show;
 mod stability;
 mod verify;

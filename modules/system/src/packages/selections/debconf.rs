@@ -74,9 +74,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let is_list = args.value.as_ref().is_some_and(|value| value.as_list().is_some());
     let observe = move |host: &mut Host| match kind {
         Kind::Seen => Ok(Value::str(if is_seen(host, &question_name)? { "true" } else { "false" })),
-        _ => Ok(current_answers(host, &package)?
-            .get(question_name.as_str())
-            .map_or(Value::Null, |v| Value::str(normalize_answer(kind, is_list, &v.to_string())))),
+        _ => Ok(match current_answers(host, &package)?.get(question_name.as_str()) {
+            Some(answer) => Value::str(normalize_answer(kind, is_list, &answer.to_string())),
+            // A package answers its own questions when it is installed.
+            None if !host.is_live() && host.overlay().installs_packages() => {
+                Value::unknown("the answers of new packages")
+            }
+            None => Value::Null,
+        }),
     };
     let wanted = Value::str(normalize_answer(kind, is_list, &value));
     let build_commands = |_: &Value| vec![set_selection_command(args, question, kind, &value)];
