@@ -7,6 +7,7 @@ pub(super) mod later_packages;
 pub(super) mod output_receivers;
 pub(super) mod overlay_holders;
 mod reader;
+mod shared_facts;
 mod suspension;
 pub(super) mod undeclared;
 mod upcoming_contents;

@@ -50,6 +50,8 @@ pub(crate) struct Host {
     overlay_holders: Arc<OverlayHolders>,
     /// True once a plan has found that this connection cannot log in until the plan is applied.
     login_needs_apply: AtomicBool,
+    /// The `become` settings that a plan has found not to work until it is applied.
+    future_becomes: Mutex<Vec<Become>>,
     latest_session: Mutex<Option<sessions::LatestSession>>,
     reconnections: reconnection::Reconnections,
 }
@@ -75,6 +77,7 @@ impl Host {
             transient: TransientAgents::default(),
             overlay_holders,
             login_needs_apply: AtomicBool::new(false),
+            future_becomes: Mutex::default(),
             latest_session: Mutex::default(),
             reconnections: reconnection::Reconnections::default(),
         }
@@ -127,6 +130,7 @@ impl Host {
             }
             (agent, _) => agent?,
         };
+        self.account_for_future_becomes(user, &mut request);
         if !request.is_for_ledger() {
             self.add_session(shared, &agent, self.become_user(user), &mut request).await?;
         }
@@ -481,6 +485,18 @@ impl Host {
         self.transport.get_or_create(|_| true, open).await
     }
 
+    /// Begins to open the transport, unless that has been tried or would have to wait its turn.
+    pub(crate) fn begin_connecting(self: &Arc<Self>, shared: &Arc<Shared>) {
+        let Ok(permit) = shared.connecting.clone().try_acquire_owned() else { return };
+        self.transport.begin(|| {
+            let open = self.clone().boxed_open(shared.clone());
+            async move {
+                let _permit = permit;
+                open.await
+            }
+        });
+    }
+
     /// Opens the transport. An async function is compiled in every crate that awaits it, unless it
     /// is boxed.
     fn boxed_open(self: Arc<Self>, shared: Arc<Shared>) -> BoxFuture<'static, Result<Transport>> {
@@ -547,6 +563,10 @@ impl Host {
                 self.disconnect().await;
                 let transport = self.transport(shared).await?;
                 self.start_via(&transport, shared, user, locking).await?
+            }
+            Err(StartError::Other(error)) if error.kind == Kind::Failed => {
+                let Some(user) = user else { return Err(error) };
+                return self.agent_for_future_become(shared, user, &error).await.ok_or(error);
             }
             other => other?,
         };

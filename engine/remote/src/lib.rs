@@ -80,7 +80,7 @@ pub(crate) struct Shared {
     program: Arc<Program>,
     /// Starts preparing the agents during the first SSH login.
     agent_preparation: Once,
-    connecting: Semaphore,
+    connecting: Arc<Semaphore>,
     pending_handlers: PendingHandlers,
     logins: Logins,
     timings: Timings,
@@ -170,7 +170,7 @@ impl Remotes {
                 contents,
                 program: Arc::new(program),
                 agent_preparation: Once::new(),
-                connecting: Semaphore::new(MAX_CONCURRENT_CONNECTS),
+                connecting: Arc::new(Semaphore::new(MAX_CONCURRENT_CONNECTS)),
                 pending_handlers: PendingHandlers::default(),
                 logins: Logins::default(),
                 timings: Timings::default(),

@@ -36,6 +36,11 @@ pub async fn send_request(
     remotes.host(connection).send_request(&remotes.shared, user, request).await
 }
 
+/// Begins the first connection to a host without waiting for it. The next request gets the result.
+pub fn begin_connecting(remotes: &Remotes, connection: &Connection) {
+    remotes.host(connection).begin_connecting(&remotes.shared);
+}
+
 /// Sends a request to every live or suspended agent of a host, without waiting for the results.
 pub async fn send_to_running_agents(
     remotes: &Remotes,

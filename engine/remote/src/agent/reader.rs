@@ -86,6 +86,7 @@ impl Reader {
                     status = status_name(&response.status),
                     "received a response"
                 );
+                super::shared_facts::share(&mut response.returns);
                 let run = lock(&self.pending).requests.remove(&response.id);
                 if let Some(PendingRequest {
                     id, reply, mut partial_changes, content_hash, ..

@@ -59,7 +59,7 @@ impl Host {
         }
     }
 
-    async fn suspend_idle_agents(&self, lock_holder: Option<u32>) {
+    async fn suspend_idle_agents(self: &Arc<Self>, lock_holder: Option<u32>) {
         // Held until the agents have exited, so that their successors wait for their state.
         let mut suspended = self.transient.suspended.lock().await;
         // The sender of a request may be waiting for the overlay of the agent that waits for this.
@@ -68,6 +68,12 @@ impl Host {
         agents.retain(|agent| self.is_transient(agent) && agent.is_idle());
         let is_ending = |agent: Arc<Agent>| agents.iter().any(|other| Arc::ptr_eq(other, &agent));
         self.agents().retain(|_, slot| !slot.get().is_some_and(is_ending));
+        if let Some(transport) = self.transport.get().filter(|_| !agents.is_empty()) {
+            let host = self.clone();
+            tokio::spawn(async move {
+                host.launch_state.prepare_spare_shell(host.name(), &transport).await
+            });
+        }
         let states = join_all(agents.iter().map(|agent| agent.suspend(lock_holder))).await;
         for (agent, state) in agents.iter().zip(states) {
             let (host, user) = (self.name(), agent.user.clone());

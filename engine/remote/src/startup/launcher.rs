@@ -6,6 +6,7 @@ use super::shell::{CaptureStderr, MARK, STARTED_MESSAGE, Shell};
 use crate::Shared;
 use language::diagnostic::{Diagnostic, Result};
 use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::io::AsyncWriteExt;
 use tokio::sync::Mutex;
 use transport::{Become, Channel, Connection, StartError, Transport, connection_lost_error};
 
@@ -21,11 +22,24 @@ pub(crate) struct LaunchState {
     extra_transports: Mutex<Vec<Transport>>,
     /// Remembered because sudo logs each refusal.
     needs_terminal: AtomicBool,
+    /// A shell of the login user that waits for its command line.
+    spare_shell: Mutex<Option<Channel>>,
 }
 
 impl LaunchState {
+    /// Opens the SSH session for the next `sudo` in advance, which saves it two round trips. The shell does
+    /// nothing until then, so sudo and PAM see the host as it is at that time.
+    pub(crate) async fn prepare_spare_shell(&self, host: &str, transport: &Transport) {
+        let mut spare = self.spare_shell.lock().await;
+        if spare.is_none() && matches!(transport, Transport::Ssh(_)) {
+            // Without it, the next start opens its own session, and reports any error.
+            *spare = transport.start(host, r#"IFS= read -r line && eval "$line""#).await.ok();
+        }
+    }
+
     /// Closes the extra connections.
     pub(crate) async fn disconnect(&self) {
+        self.spare_shell.lock().await.take();
         for transport in self.extra_transports.lock().await.drain(..) {
             transport.disconnect().await;
         }
@@ -65,8 +79,13 @@ impl<'a> Launcher<'a> {
                 "echo; echo \"{MARK}{STARTED_MESSAGE}\"; {}",
                 wrapped.as_deref().unwrap_or(script)
             );
-            let mut shell =
-                Shell::new(host, self.open_channel(&line).await?, escalation.clone(), capture);
+            let spare = self.use_spare_shell(user, &line).await;
+            let is_spare = spare.is_some();
+            let channel = match spare {
+                Some(channel) => channel,
+                None => self.open_channel(&line).await?,
+            };
+            let mut shell = Shell::new(host, channel, escalation.clone(), capture);
             let message = tokio::select! {
                 message = shell.read_message() => message,
                 () = self.transport.wait_until_unresponsive() => {
@@ -74,6 +93,8 @@ impl<'a> Launcher<'a> {
                 }
             };
             match (message, &escalation) {
+                // A task or a reboot may have ended it.
+                (Err(_), _) if is_spare && !shell.has_started() => {}
                 (Err(error), Some(_)) if !self.transport.is_alive().await => {
                     return Err(Box::new(
                         error
@@ -93,6 +114,21 @@ impl<'a> Launcher<'a> {
                 (message, _) => return Ok((shell, message?)),
             }
         }
+    }
+
+    /// Hands a command line to the spare shell, if there is one. Methods other than sudo keep the login
+    /// shell's environment, which may be out of date by now.
+    async fn use_spare_shell(&self, user: Option<&Become>, line: &str) -> Option<Channel> {
+        user.filter(|user| {
+            user.method.ends_with("sudo")
+                && user.exe.is_none()
+                && user.flags.is_none()
+                && !line.contains('\n')
+        })?;
+        let mut channel = self.state.spare_shell.lock().await.take()?;
+        channel.stdin.write_all(format!("{line}\n").as_bytes()).await.ok()?;
+        channel.stdin.flush().await.ok()?;
+        Some(channel)
     }
 
     /// Starts a command line as the login user, on the first connection that has a session left.

@@ -12,29 +12,20 @@ pub(crate) struct Platform {
     /// The possible outputs of `uname -m`. Only the kernel matters: a 64-bit kernel runs a static
     /// 64-bit agent regardless of the userland.
     processors: &'static [&'static str],
-    /// The Rust target triple.
-    pub(crate) target: &'static str,
-    /// The name of Debian's C cross-compiler, without `-gcc`.
-    pub(crate) compiler: &'static str,
 }
 
-const fn linux(
-    name: &'static str,
-    processors: &'static [&'static str],
-    target: &'static str,
-    compiler: &'static str,
-) -> Platform {
-    Platform { name, system: "Linux", processors, target, compiler }
+const fn linux(name: &'static str, processors: &'static [&'static str]) -> Platform {
+    Platform { name, system: "Linux", processors }
 }
 
 /// All platforms that agents are published for.
 pub(crate) static PLATFORMS: [Platform; 5] = [
-    linux("x86_64", &["x86_64"], "x86_64-unknown-linux-gnu", "x86_64-linux-gnu"),
-    linux("aarch64", &["aarch64"], "aarch64-unknown-linux-gnu", "aarch64-linux-gnu"),
+    linux("x86_64", &["x86_64"]),
+    linux("aarch64", &["aarch64"]),
     // A 64-bit ARM processor reports `armv8l` when restricted to 32-bit programs.
-    linux("armv7", &["armv7l", "armv8l"], "armv7-unknown-linux-gnueabihf", "arm-linux-gnueabihf"),
-    linux("i686", &["i686", "i586", "i486", "i386"], "i686-unknown-linux-gnu", "i686-linux-gnu"),
-    linux("riscv64", &["riscv64"], "riscv64gc-unknown-linux-gnu", "riscv64-linux-gnu"),
+    linux("armv7", &["armv7l", "armv8l"]),
+    linux("i686", &["i686", "i586", "i486", "i386"]),
+    linux("riscv64", &["riscv64"]),
 ];
 
 /// The controller's platform, if it is not listed above.
@@ -47,8 +38,6 @@ static OTHER: Platform = Platform {
     } else {
         &[ARCH]
     },
-    target: "",
-    compiler: "",
 };
 
 impl Platform {

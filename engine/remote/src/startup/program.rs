@@ -213,19 +213,24 @@ impl Program {
         machine: &Platform,
         name: &str,
     ) -> Diagnostic {
-        let Platform { target, compiler, .. } = machine;
         let directory = self
             .search_dirs
             .first()
             .map_or_else(|| ".".into(), |directory| directory.display().to_string());
-        let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
-        Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, and this program has no agent for it"))
-            .note(format!("release builds embed the agent; this build looked for {name} in {}", self.describe_search_dirs()))
-            .hint(format!(
-                "in a clone of engine {}: `rustup target add {target} && {linker}={compiler}-gcc cargo build --profile agent -p modules \
-                 --bin engine-agent --features agent --target {target} && cp target/{target}/agent/engine-agent {directory}/{name}`",
-                env!("CARGO_PKG_VERSION")
-            ))
+        Diagnostic::new(
+            Kind::Unreachable,
+            format!("{host} is a `{uname}` machine, and this program has no agent for it"),
+        )
+        .note(format!(
+            "release builds embed the agent; this build looked for {name} in {}",
+            self.describe_search_dirs()
+        ))
+        .hint(format!(
+            "in a clone of engine {}, run `.ci/agent {} {}`",
+            env!("CARGO_PKG_VERSION"),
+            machine.name,
+            formats::shell::quoted(&directory)
+        ))
     }
 
     /// Lists the directories that are searched for agents, for an error message.
@@ -335,13 +340,8 @@ mod tests {
             "pi is a `Linux armv7l` machine, and this program has no agent for it"
         );
         let hint = error.hints.join("");
-        assert!(
-            hint.contains("rustup target add armv7-unknown-linux-gnueabihf && ")
-                && !hint.contains('\n'),
-            "{hint}"
-        );
+        assert!(hint.ends_with(&format!("`.ci/agent armv7 {}`", dir.path().display())), "{hint}");
         let location = dir.path().join("engine-agent-armv7");
-        assert!(hint.ends_with(&format!("{}`", location.display())), "{hint}");
         std::fs::write(&location, "other").unwrap();
         for _ in 0..2 {
             program.load_agent_for("pi", "Linux armv7l").unwrap();

@@ -57,6 +57,10 @@ impl<'a> Shell<'a> {
         }
     }
 
+    pub(super) fn has_started(&self) -> bool {
+        self.shell_started
+    }
+
     /// Returns the error for a login shell that never started running the script.
     fn shell_not_started_error(&mut self) -> Diagnostic {
         let error = Diagnostic::new(

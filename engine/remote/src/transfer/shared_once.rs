@@ -40,26 +40,19 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
                     return Ok(created.clone());
                 }
                 Some(creation) if creation.peek().is_none() => creation.clone(),
-                _ => {
-                    // Spawn a task, because the first caller may be cancelled while others are
-                    // still waiting.
-                    let task = tokio::spawn(create());
-                    let created = task.map(|joined| {
-                        joined.unwrap_or_else(|e| {
-                            Err(Box::new(
-                                Diagnostic::new(
-                                    Kind::System,
-                                    "the connection attempt was interrupted",
-                                )
-                                .note(e.to_string()),
-                            ))
-                        })
-                    });
-                    slot.insert(created.boxed().shared()).clone()
-                }
+                _ => slot.insert(spawn(create())).clone(),
             }
         };
         creation.await
+    }
+
+    /// Starts the first creation without waiting for it. The next caller of `get_or_create` gets its
+    /// value or its error, so a failed attempt is not made twice.
+    pub(crate) fn begin<F>(&self, create: impl FnOnce() -> F)
+    where
+        F: Future<Output = Result<T>> + Send + 'static,
+    {
+        self.lock().get_or_insert_with(|| spawn(create()));
     }
 
     /// Returns the value if it is ready.
@@ -77,10 +70,31 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
     }
 }
 
+/// Runs a creation as a task, because the first caller may be cancelled while others still wait.
+fn spawn<T: Clone + Send + 'static>(
+    creation: impl Future<Output = Result<T>> + Send + 'static,
+) -> Creation<T> {
+    let interrupted = |error: tokio::task::JoinError| {
+        let summary = "the connection attempt was interrupted";
+        Err(Box::new(Diagnostic::new(Kind::System, summary).note(error.to_string())))
+    };
+    tokio::spawn(creation).map(move |joined| joined.unwrap_or_else(interrupted)).boxed().shared()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+
+    #[tokio::test]
+    async fn the_error_of_an_early_attempt_goes_to_the_next_caller() {
+        let slot = SharedOnce::<u8>::default();
+        slot.begin(|| async { Err(Box::new(Diagnostic::new(Kind::Unreachable, "refused"))) });
+        tokio::task::yield_now().await;
+        let retry = || async { Ok(1) };
+        assert_eq!(slot.get_or_create(|_| true, retry).await.unwrap_err().summary, "refused");
+        assert_eq!(slot.get_or_create(|_| true, retry).await.unwrap(), 1);
+    }
 
     #[tokio::test]
     async fn computed_once_and_retried_after_an_error() {

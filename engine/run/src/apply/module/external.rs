@@ -2,6 +2,7 @@
 //! run there.
 
 use super::check_mode::applies_all_changes;
+use super::target::resolve_target;
 use super::{placeholder, run_module};
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
@@ -128,6 +129,9 @@ pub(crate) async fn run(
     } else {
         Vec::new()
     };
+    if ctx.run.python_libraries.is_empty() && args.values().all(|it| it.first_unknown().is_none()) {
+        begin_connecting(ctx, scope).await;
+    }
     let (call, core) = build_call(ctx, scope, name, path, args)?;
     let planned_call = ctx.run.mode.predicts_apply().then(|| self::call_as_change(&call));
     let mut result = run_module(ctx, scope, "foreign", call).await?;
@@ -166,6 +170,16 @@ pub(crate) async fn run(
         );
     }
     Ok(result)
+}
+
+/// Lets the login to the task's host proceed while this thread packs libraries.
+async fn begin_connecting(ctx: &TaskContext<'_>, scope: &HostScope) {
+    // The module's run reports an invalid target.
+    if let Ok(target) = resolve_target(ctx, scope) {
+        remote::unstable::begin_connecting(&ctx.run.remotes, &target.connection);
+        // A new task waits for the thread that spawned it.
+        tokio::task::yield_now().await;
+    }
 }
 
 /// Removes from a result the secrets that the module registered with `module_utils.secrets`, and

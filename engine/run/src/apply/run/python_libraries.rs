@@ -11,6 +11,7 @@ use remote::ContentStore;
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Cursor, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 /// The most collections whose libraries are sent with one module.
@@ -65,9 +66,38 @@ pub(crate) struct PythonModule<'a> {
 /// The libraries of the modules that a run has used. As in Ansible, they are read when a module
 /// first runs.
 #[derive(Default)]
-pub(crate) struct PythonLibraries(Mutex<HashMap<(PathBuf, String, CoreLibrary), String>>);
+pub(crate) struct PythonLibraries {
+    packed: Mutex<Packed>,
+    /// Readable while another thread packs.
+    has_packed_any: AtomicBool,
+}
+
+#[derive(Default)]
+struct Packed {
+    /// The `_support` argument, by a module's path, source and core library.
+    modules: HashMap<(PathBuf, String, CoreLibrary), String>,
+    /// The libraries with the digests of their archives. Most modules share the same few.
+    archives: Vec<(Files, String)>,
+}
+
+impl Packed {
+    /// Returns the digest of a library's archive, which is built only if its files are new.
+    fn store(&mut self, files: Files, contents: &ContentStore) -> io::Result<String> {
+        if let Some((_, digest)) = self.archives.iter().find(|(packed, _)| *packed == files) {
+            return Ok(digest.clone());
+        }
+        let digest = contents.store(zip_archive(&files)?);
+        self.archives.push((files, digest.clone()));
+        Ok(digest)
+    }
+}
 
 impl PythonLibraries {
+    /// Returns true until the first module's libraries have been packed.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.has_packed_any.load(Ordering::Relaxed)
+    }
+
     /// Packs a module's libraries and makes them available to hosts. Returns the `_support`
     /// argument that names them. Unless `may_cache` is true, hosts get a single archive, which they
     /// do not keep.
@@ -78,24 +108,22 @@ impl PythonLibraries {
         may_cache: bool,
     ) -> io::Result<String> {
         let key = (module.path.to_path_buf(), module.source.to_owned(), module.core.clone());
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(support) = cache.get(&key) {
+        let mut packed = self.packed.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(support) = packed.modules.get(&key) {
             return Ok(support.clone());
         }
         let mut libraries = vec![core_files(module)?];
         libraries.extend(collection_files(module)?);
         tracing::debug!(libraries = libraries.len(), may_cache, "packing Python libraries");
         let support = if may_cache {
-            let mut digests = Vec::new();
-            for files in &libraries {
-                digests.push(contents.store(zip_archive(files)?));
-            }
-            encode_cached_libraries(&digests)
+            let digests = libraries.into_iter().map(|files| packed.store(files, contents));
+            encode_cached_libraries(&digests.collect::<io::Result<Vec<_>>>()?)
         } else {
             let files: Files = libraries.into_iter().flatten().collect();
             contents.store(zip_archive(&files)?)
         };
-        cache.insert(key, support.clone());
+        packed.modules.insert(key, support.clone());
+        self.has_packed_any.store(true, Ordering::Relaxed);
         Ok(support)
     }
 }
