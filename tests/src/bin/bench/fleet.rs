@@ -1,6 +1,8 @@
 //! Simulated hosts: each connection to a socket is one host, which reports almost every task as
 //! unchanged.
 
+mod facts;
+pub(super) mod fake_shell;
 pub(super) mod fake_ssh;
 
 use ::tests::Failure;
@@ -99,6 +101,7 @@ fn simulate_response(request: &Request) -> Response {
         .unwrap_or(Value::Null);
     let mut returns = Map::default();
     match request.module.as_str() {
+        "setup" => _ = returns.insert("ansible_facts".into(), facts::of_next_host()),
         "stat" => {
             let stat = [
                 ("exists", Value::Bool(true)),

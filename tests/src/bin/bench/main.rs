@@ -23,7 +23,7 @@ mod workloads;
 
 use ::tests::Failure;
 use clap::Parser;
-use connections::{aliases, first_contact, latency, round_trips, scale, workers};
+use connections::{aliases, bus, first_contact, latency, other_users, round_trips, scale, workers};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -50,6 +50,13 @@ struct Cli {
 /// Benchmarks other than the default playbook benchmark.
 #[derive(clap::Subcommand)]
 enum Benchmark {
+    /// Time a copy to ten outbound-only hosts over a slow uplink, compared with SSH, and the first
+    /// contact with many simulated ones
+    Bus {
+        /// Number of simulated hosts
+        #[arg(long, default_value_t = 500)]
+        hosts: usize,
+    },
     /// Measure the first connection to a new host over a slow link, up to the first task
     Contact,
     /// Compare `engine diff` with a plan for as many simulated hosts
@@ -155,6 +162,8 @@ enum Benchmark {
         #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u16).range(2..))]
         tasks: u16,
     },
+    /// Time root's commands that alternate with another user's tasks, compared with the same as root
+    Users,
     /// Compare an apply over the message bus with one over SSH, and time a plan for many hosts
     /// behind workers
     Workers {
@@ -188,6 +197,9 @@ enum Benchmark {
 }
 
 fn main() -> ExitCode {
+    if fleet::fake_shell::is_started() {
+        return ::tests::exit_code(fleet::fake_shell::run());
+    }
     ::tests::exit_code(run(&Cli::parse()))
 }
 
@@ -195,6 +207,8 @@ fn main() -> ExitCode {
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let rows = match &cli.benchmark {
         None => standard::measure(cli.hosts, cli.rounds, &cli.against, &peers::ensure_installed()?),
+        Some(Benchmark::Bus { hosts }) => bus::measure(*hosts, cli.rounds),
+        Some(Benchmark::Users) => other_users::measure(cli.rounds),
         Some(Benchmark::Contact) => first_contact::measure(cli.rounds),
         Some(Benchmark::Diff { hosts, tasks }) => diff::measure(*hosts, *tasks),
         Some(Benchmark::Earlier { program }) => earlier_build::measure(program, cli.rounds),

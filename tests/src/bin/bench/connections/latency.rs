@@ -160,7 +160,7 @@ pub(crate) fn relay(
     Ok(true)
 }
 
-fn forward_delayed(
+pub(super) fn forward_delayed(
     mut from: impl Read + Send + 'static,
     mut to: impl Write,
     delay: Duration,

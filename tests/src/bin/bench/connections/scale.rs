@@ -14,8 +14,9 @@ const TASKS: usize = 100;
 
 /// How much the time per host may grow with a hundred times as many hosts.
 const MAX_GROWTH: Goal = Goal::AtMost(1.2);
-/// Per-host limits: milliseconds, and KiB of memory including the program's base usage.
-const PER_HOST_GOALS: [Goal; 2] = [Goal::AtMost(11.0), Goal::AtMost(61.4)];
+/// Per-host limits: milliseconds, and KiB of memory including the program's base usage. The latter is
+/// 1 GiB for 10,000 hosts.
+const PER_HOST_GOALS: [Goal; 2] = [Goal::AtMost(11.0), Goal::AtMost(104.8)];
 
 /// Task templates, used round-robin.
 const TASK_TEMPLATES: [&str; 10] = [
@@ -31,10 +32,12 @@ const TASK_TEMPLATES: [&str; 10] = [
     "assert: {that: [threshold | int > 1000, region is defined]}",
 ];
 
-/// Plans a hundred tasks for `hosts` hosts, and for a tenth and a hundredth as many.
+/// Gathers facts and plans a hundred tasks for `hosts` hosts, and for a tenth and a hundredth as many.
 pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
     let directory = tempfile::tempdir()?;
     write_default_playbook(directory.path())?;
+    let playbook = directory.path().join("site.yaml");
+    fs::write(&playbook, fs::read_to_string(&playbook)?.replace("  gather_facts: false\n", ""))?;
     fleet::listen(&directory.path().join("fleet"))?;
     let (mut rows, mut baseline) = (Vec::new(), None);
     for count in [(hosts / 100).max(10), (hosts / 10).max(10), hosts] {

@@ -26,7 +26,7 @@ const SESSION_OPENED: u32 = 0x8000_0006;
 pub(crate) const MASTER_SOCKET: &str = "master";
 
 /// The startup output of a host that already has the agent.
-const STARTUP_OUTPUT: &str = "\nENGINE-AGENT begun\nENGINE-AGENT have x86_64\n";
+pub(super) const STARTUP_OUTPUT: &str = "\nENGINE-AGENT begun\nENGINE-AGENT have x86_64\n";
 
 /// Writes a fake `ssh` to `directory`. It links each host's control socket to [`MASTER_SOCKET`] in
 /// the caller's home directory.
