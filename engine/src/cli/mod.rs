@@ -3,6 +3,7 @@
 mod ansible;
 mod apply;
 mod bus;
+mod completion;
 mod confirm;
 mod destroy;
 mod diff;
@@ -36,7 +37,6 @@ use exit::{exit_code_for_errors, print_errors, report_clap_error, stdout_error};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INPUT, Kind};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use terminal::output::print;
 use transport::bus::ServedHosts;
 
 const EXIT_CODES: &str = "\
@@ -182,6 +182,7 @@ pub fn main() -> ExitCode {
     if let Some(code) = program_name::main() {
         return code;
     }
+    completion::answer_shell(Cli::command);
     let cli = match parse_arguments() {
         Ok(cli) => cli,
         Err(code) => return code,
@@ -228,12 +229,7 @@ pub fn main() -> ExitCode {
         Command::Serve(command) => command.run(),
         Command::Bus(command) => command.run(),
         Command::Enroll(command) => command.run(),
-        Command::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Cli::command(), "engine", &mut script);
-            print(&String::from_utf8_lossy(&script));
-            Ok(EXIT_DONE)
-        }
+        Command::Completions { shell } => completion::print_script(shell),
         Command::Agent { bus: Some(servers), bus_folder: directory, name, .. } => bus::run_worker(
             bus::BusOptions { servers, folder: directory, name },
             ServedHosts::ThisHost,

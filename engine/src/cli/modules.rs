@@ -22,7 +22,7 @@ use terminal::output::print;
 #[derive(Debug, clap::Args)]
 pub(super) struct Modules {
     /// Module to show; omit to list all modules
-    #[arg(value_name = "NAME")]
+    #[arg(value_name = "MODULE")]
     name: Option<String>,
     /// Shorthand for `--format json`
     #[arg(long, hide = true)]

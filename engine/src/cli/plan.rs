@@ -244,7 +244,7 @@ impl Plan {
                     vault.passwords(),
                 );
                 // The plan is valid without the comparison, and all its changes are still shown.
-                match revisions.compare(request, snapshot.as_ref(), false) {
+                match revisions.compare(request, snapshot.as_ref(), super::diff::Purpose::Drift) {
                     Ok(outcome) => {
                         outcome.comparison.mark_drift(&saved.plan, &mut annotations);
                         annotations.base = Some(revisions.base());

@@ -2,6 +2,7 @@
 
 mod ansible_commands;
 mod callbacks;
+mod completion;
 mod documentation;
 mod everyday_jobs;
 mod output_settings;

@@ -222,7 +222,8 @@ fn variables<'a>(
 #[test]
 fn settings_are_current() {
     /// `engine` sets these for its own processes and builds, or only debug builds read them.
-    const INTERNAL: [&str; 5] = [
+    const INTERNAL: [&str; 6] = [
+        "ENGINE_COMPLETE",
         "ENGINE_AGENT_BUILD_ID",
         "ENGINE_ASKPASS",
         "ENGINE_ASSUME_FAR",
