@@ -7,6 +7,8 @@
     ENGINE_ENVIRONMENT: production
     # The Ansible project's directory. Other paths are relative to it.
     ENGINE_DIRECTORY: .
+    # What is deployed: inventories, playbooks and the options that diff and plan share. The shell evaluates it.
+    ENGINE_DEPLOY: ""
     # These three take one path per line.
     ENGINE_INVENTORY: ""
     ENGINE_PLAYBOOK: ""
@@ -34,7 +36,7 @@
     cd "$ENGINE_DIRECTORY" || exit
     # Docker runners make the checkout world-writable, and ansible.cfg is then read only if it is named.
     if [ -f ansible.cfg ]; then export ANSIBLE_CONFIG="${ANSIBLE_CONFIG:-./ansible.cfg}"; fi
-    if [ -z "$ENGINE_INVENTORY" ] && [ -e hosts.yaml ]; then ENGINE_INVENTORY=hosts.yaml; fi
+    if [ -z "$ENGINE_INVENTORY$ENGINE_DEPLOY" ] && [ -e hosts.yaml ]; then ENGINE_INVENTORY=hosts.yaml; fi
 
     # Prints the tracked requirements files, except those of roles, collections and tests. Playbooks and other tools' files can have such names too.
     find_requirements() {
@@ -95,7 +97,19 @@
       exit "$1"
     }
 
-    sources=$(lines --inventory= "$ENGINE_INVENTORY" && lines '' "$ENGINE_PLAYBOOK")
+    # Prints the uses of one option in ENGINE_DEPLOY, one word per line.
+    deploy_option() ( # SHORT LONG
+      short=$1 long=$2 previous=''
+      eval "set -- $ENGINE_DEPLOY"
+      for word; do
+        case $previous in "$short" | "$long") printf '%s\n' "$previous" "$word" ;; esac
+        case $word in "$short"?* | "$long"=*) printf '%s\n' "$word" ;; esac
+        previous=$word
+      done
+    )
+
+    inventories=$(lines --inventory= "$ENGINE_INVENTORY" && deploy_option -i --inventory)
+    sources=$(lines --inventory= "$ENGINE_INVENTORY" && eval "printf '%s\n' $ENGINE_DEPLOY" && lines '' "$ENGINE_PLAYBOOK")
 
 .engine-requirements:
   script: &engine-requirements |
@@ -183,7 +197,9 @@
     }
 
     # Creates or updates the note from $work/report. If `unrelated` is set, no Ansible content changed, so it creates none.
+    # A diff without a finding only replaces an earlier note.
     write_note() {
+      if [ -z "$note" ] && [ "$stage:$(tail -n 1 "$work/report")" = 'commit:<!-- no findings -->' ]; then return 0; fi
       if [ -n "$unrelated" ]; then
         [ -n "$note" ] || return 0
         echo '### No Ansible content changed' >"$work/report"
@@ -234,6 +250,8 @@
       rm -rf "$report" && mkdir "$report"
       echo "${CI_MERGE_REQUEST_SOURCE_BRANCH_SHA:-$CI_COMMIT_SHA}" >"$report/commit"
       code=0
+      # `--affected` would exclude the deployed playbooks.
+      if [ -n "$ENGINE_DEPLOY" ] && [ "${1:-}" = --affected ]; then shift; fi
       engine_with diff "$sources" --base "$base" --report "markdown=$report/plan.md" --report "html=$report/plan.html" \
         --report "json=$work/diff.json" "$@" || code=$?
       if [ $code = 0 ] && is_unrelated "$work/diff.json"; then echo true >"$report/unrelated"; fi
@@ -391,7 +409,7 @@
     - |
       rm -rf "$report" && mkdir "$report"
       code=0
-      if engine_with diff "$(lines --inventory= "$ENGINE_INVENTORY")" --affected --format json --base "$CI_COMMIT_SHA" \
+      if engine_with diff "$inventories" --affected --format json --base "$CI_COMMIT_SHA" \
         --report "markdown=$work/diff.md" --max-bytes 200000 >"$work/diff.json" && is_unrelated "$work/diff.json"; then
         echo "No Ansible content changed, so there is nothing to plan."
         unrelated=true
@@ -531,7 +549,8 @@
       # engine refuses a plan that another user owns or can write, which is how runners may extract artifacts.
       (umask 077 && cat "$report/plan.json" >"$work/plan.json")
       echo 0 >"$work/code"
-      { engine apply --yes "$work/plan.json" "$@" 2>&1 || echo $? >"$work/code"; } | tee "$work/output"
+      # A saved plan stores all that is deployed, except for extra variables.
+      { engine_with apply "$(deploy_option -e --extra-vars)" --yes "$work/plan.json" "$@" 2>&1 || echo $? >"$work/code"; } | tee "$work/output"
       code=$(cat "$work/code")
       token=${ENGINE_NOTES_TOKEN:-${ENGINE_REVIEW_TOKEN:-}}
       [ -z "$token" ] || post_result || echo "warning: cannot post the result"

@@ -66,6 +66,8 @@ post() { # NUMBER
   for id in $ids; do update "$id" || return; done
   # A pull request that changes no Ansible content gets no comment, even when it is applied.
   if [ -n "$ids" ] || [ -s "$REPORT/unrelated" ] || [ "$STAGE" = apply ]; then return 0; fi
+  # A report without a finding only replaces an earlier one.
+  if [ "$STAGE" = report ] && [ "$(tail -n 1 "$REPORT/plan.md" 2>/dev/null)" = '<!-- no findings -->' ]; then return 0; fi
   comment >"$REPORT.md"
   request POST "$REPO/issues/$1/comments" -F "body=@$REPORT.md" >/dev/null
 }

@@ -611,13 +611,17 @@ class WholeFlow(ActionTest):
         self.submit_review("f" * 40)
         self.assertIn("a checkout of the approved commit", self.action(code=1, pull_request="7", comment="false").log)
 
-    def test_no_comment_unless_ansible_content_changed(self) -> None:
+    def test_no_new_comment_without_a_finding(self) -> None:
         readme = self.commit_files({"README.md": "Shop"})
         self.diff_fork(readme)
         self.assertEqual(self.github.writes(), [])
-        self.merge(self.commit_playbook((self.checkout / "site.yaml").read_text() + "\n# No effects\n"), owner="ops")
-        self.action(command="diff")
-        self.assertNotIn("No Ansible content", self.only_comment())
+        no_effects = self.commit_playbook((self.checkout / "site.yaml").read_text() + "\n# No effects\n")
+        self.diff_fork(no_effects)
+        self.assertEqual(self.github.writes(), [])
+        self.diff_fork(self.commit("colour = blue"))
+        self.assertIn("colour = blue", self.only_comment())
+        self.diff_fork(no_effects)
+        self.assertIn("no changes", self.only_comment())
         self.open_pull_request(readme)
         self.submit_review(readme)
         self.git("checkout", "-q", readme)

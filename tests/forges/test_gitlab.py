@@ -230,15 +230,43 @@ class WholeFlow(FlowTest):
         self.assertRegex(self.only_note(), "(?s)Live plan.*Not planned or deployed.*: `queue.yaml`\n.*itself changes")
         self.assertFalse((self.root / "ran").exists())
 
-    def test_no_note_unless_ansible_content_changed(self) -> None:
+    def test_no_new_note_without_a_finding(self) -> None:
         readme = self.commit_files({"README.md": "Shop"})
         self.diff(readme)
         self.assertEqual(self.gitlab.writes(), [])
-        self.diff(self.commit_playbook((self.checkout / "site.yaml").read_text() + "\n# No effects\n"))
-        self.assertNotIn("No Ansible content", self.only_note())
+        no_effects = self.commit_playbook((self.checkout / "site.yaml").read_text() + "\n# No effects\n")
+        self.diff(no_effects)
+        self.assertEqual(self.gitlab.writes(), [])
+        self.diff(self.commit("colour = blue"))
+        self.assertIn("colour = blue", self.only_note())
+        self.git("checkout", "-q", "--detach", no_effects)
+        self.diff(no_effects)
+        self.assertIn("no changes", self.only_note())
         self.gitlab.push(1, readme)
         self.approve(readme)
         self.assertIn("No Ansible content changed", self.only_note())
+
+    def test_one_setting_says_what_is_deployed(self) -> None:
+        def play(name: str, text: str) -> str:
+            copy = {"dest": f"{self.root}/{name}", "content": text + " in {{ region }}"}
+            return json.dumps([{"hosts": "web", "tasks": [{"copy": copy}]}])
+
+        def files(text: str) -> dict[str, str]:
+            return {f"{name}.yml": play(name, text) for name in ("web", "db", "reset")}
+
+        (self.checkout / "inventories/prod").mkdir(parents=True)
+        self.git("mv", "hosts.yaml", "inventories/prod/hosts.yaml")
+        self.base = self.commit_files(files("old"))
+        self.template[".engine"]["variables"]["ENGINE_DEPLOY"] = "-i inventories/prod web.yml db.yml -e 'region=eu'"
+        sha = self.commit_files(files("new"))
+        self.diff(sha)
+        self.assertIn("Diff: 2 to change", self.only_note())
+        self.approve(sha)
+        self.assertRegex(self.only_note(), "(?s)Live plan.*2 to create.*Not planned or deployed.*: `reset.yml`\n")
+        self.job(".engine-plan")
+        self.job(".engine-apply")
+        self.assertEqual([(self.root / name).read_text() for name in ("web", "db")], ["new in eu"] * 2)
+        self.assertFalse((self.root / "reset").exists())
 
     def test_requirements_in_a_subdirectory(self) -> None:
         self.base = self.commit_nested_project(self.gitlab.storage.url, self.gitlab.files)

@@ -82,6 +82,10 @@ pub struct Annotations {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub role_platforms: std::collections::BTreeMap<String, String>,
+    /// For a diff: the assumption under which a play was evaluated, by the play's index.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub assumptions: std::collections::BTreeMap<usize, String>,
     /// The snapshot that a diff took its facts from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Snapshot>,

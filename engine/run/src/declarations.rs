@@ -71,8 +71,9 @@ pub(crate) struct Declaration {
     pub(crate) part_attributes: Vec<String>,
     /// The digests of the settings that the resource must be replaced to get.
     pub(crate) fixed_settings: Vec<String>,
-    /// The name that a live plan shows, if the snapshot says that the resource's name is an alias.
-    pub(crate) real_name: Option<String>,
+    /// The name to show instead: the unit that an alias stands for, or a name with the expression of
+    /// each unknown part.
+    pub(crate) shown_name: Option<String>,
     /// What an apply does if the declaration is new.
     pub(crate) action: Action,
     /// Sorted by name.
@@ -98,6 +99,8 @@ pub(crate) struct Attribute {
     /// The value, with placeholders for its secret and unknown parts.
     #[serde(rename = "shown")]
     pub(crate) display_value: Arc<str>,
+    /// The same, but with the expression of each unknown part. It is shown, but never compared.
+    pub(crate) with_expressions: Option<Arc<str>>,
     /// Identifies the value if `display_value` does not.
     pub(crate) digest: Option<String>,
     pub(crate) is_unknown: bool,
@@ -186,7 +189,7 @@ impl Declaration {
             removes_part: false,
             part_attributes: Vec::new(),
             fixed_settings: Vec::new(),
-            real_name: None,
+            shown_name: None,
             action: if category == Category::Command { Action::Run } else { Action::Update },
             attributes: Vec::new(),
             conditions: Vec::new(),
@@ -211,6 +214,15 @@ impl Declaration {
             unknown_reason: Some(reason.to_owned()),
             ..Declaration::new(Category::Opaque, kind, name)
         }
+    }
+
+    /// Returns the resource as a report names it.
+    pub(crate) fn shown_resource(&self) -> ResourceId {
+        let mut resource = self.resource.clone();
+        if let Some(name) = self.shown_name.as_ref().filter(|_| self.has_unknown_name) {
+            resource.name.clone_from(name);
+        }
+        resource
     }
 
     /// Returns a digest of everything in the declaration that affects a host.

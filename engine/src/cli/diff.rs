@@ -11,15 +11,17 @@ mod checkout;
 mod comparison;
 mod decrypted;
 mod evaluation;
+mod fallback;
 mod git;
 mod membership;
 mod mistakes;
 mod outcome;
 mod request;
 mod role_placeholders;
-mod sandbox;
+pub(super) mod sandbox;
 mod scope;
 mod survey;
+mod systems;
 mod tree;
 mod workspace;
 
@@ -30,7 +32,7 @@ use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 pub(super) use checkout::Checkout;
 use clap::ValueEnum;
-pub(super) use comparison::Revisions;
+pub(super) use comparison::{Purpose, Revisions};
 pub(super) use evaluation::evaluate;
 use host::ledger::Commit;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_PENDING, Kind};
@@ -63,8 +65,8 @@ Examples:
 
 /// Show what a branch changes, without contacting any host.
 ///
-/// Without arguments, finds the base revision, the inventories and the affected playbooks. A
-/// repository of roles is evaluated on one placeholder host for each supported OS family.
+/// Without arguments, finds the base revision, the inventories and the affected playbooks. What
+/// cannot be evaluated without facts, hosts or tags is evaluated under a stated assumption.
 ///
 /// Safe to run on an untrusted branch: nothing that the project names is executed or fetched, and it
 /// cannot read environment variables or files outside the repository. What depends on those, on
@@ -85,6 +87,9 @@ pub(super) struct Diff {
     /// Take facts and the results of read-only tasks from a file that `engine plan --record` or `engine snapshot` wrote
     #[arg(long, value_name = "FILE")]
     snapshot: Option<PathBuf>,
+    /// Continue if this system has no sandbox, as on macOS. This is dangerous on a branch that you do not trust
+    #[arg(long)]
+    trusted: bool,
     /// Exit with code 2 if the revisions differ, and 0 if they do not
     #[arg(long)]
     detailed_exitcode: bool,
@@ -144,13 +149,22 @@ impl Diff {
             &ConnectionOptions::default(),
             &secrets,
         );
+        request.is_trusted = self.trusted;
         request.discovery = if self.affected || self.base.is_none() {
             Discovery::Always
         } else {
             Discovery::WithoutDefaults
         };
-        let Outcome { comparison, base, project, review, has_differences, is_unusable } =
-            revisions.compare(request, snapshot.as_ref(), true)?;
+        let Outcome {
+            comparison,
+            base,
+            project,
+            review,
+            has_differences,
+            is_unusable,
+            assumed,
+            ..
+        } = revisions.compare(request, snapshot.as_ref(), Purpose::Report)?;
         let has_new_mistakes = !review.new_problems.is_empty();
         let command = PlanOptions {
             inventory: project.sources,
@@ -160,7 +174,7 @@ impl Diff {
             skip_tags: self.playbook.skip_tags.clone(),
             ..PlanOptions::default()
         };
-        let saved = SavedPlan {
+        let mut saved = SavedPlan {
             format: FORMAT.into(),
             ..saved::build_saved_plan(comparison.plan, command, "")
         };
@@ -194,6 +208,9 @@ impl Diff {
             found.map(Option::unwrap_or_default).map_err(|why| vec![Diagnostic::input(why)])
         };
         self.rules.check_with(protection_of, &saved, &extras, &mut annotations)?;
+        // Rules judge only what needs no assumption.
+        assumed.into_iter().for_each(|found| found.add_to(&mut saved.plan, &mut annotations));
+        saved.totals = saved.plan.totals();
         // The other formats include the warnings.
         if self.show.is_text() {
             for warning in &saved.plan.warnings {

@@ -1,6 +1,7 @@
 //! `engine diff`: what it reports for two revisions.
 
 mod accounting;
+mod assumptions;
 mod attribution;
 mod decrypted;
 mod discovery;

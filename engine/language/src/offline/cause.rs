@@ -116,6 +116,11 @@ impl Cause {
         Cause { kind, name: name.into() }
     }
 
+    /// Returns the cause of the facts that no snapshot records.
+    pub fn facts() -> Cause {
+        Cause::new(CauseKind::Facts, "facts")
+    }
+
     /// Creates a cause that is named after a file.
     pub fn of_file(kind: CauseKind, path: &Path) -> Cause {
         Cause::new(kind, checkout::display_path(path).display().to_string())

@@ -14,8 +14,9 @@ pub struct Findings {
     pub mistakes: Vec<Mistake>,
     /// The warnings, by file and line.
     pub warnings: Vec<Mistake>,
-    /// The text of the tasks that run only on request because of the tag `never`, by file.
-    pub unselected: BTreeMap<PathBuf, BTreeSet<String>>,
+    /// The text of the tasks that run only on request because of the tag `never`, by file. Each has a tag
+    /// that selects it.
+    pub unselected: BTreeMap<PathBuf, BTreeMap<String, String>>,
     /// The handlers of all plays, and the tasks of roles on placeholder hosts.
     pub expected_tasks: Vec<ExpectedTask>,
     /// The variables that tasks need, each with the mistake that applies unless an unreadable source

@@ -16,7 +16,7 @@ use std::sync::{LazyLock, Mutex};
 struct Recorded {
     mistakes: BTreeMap<Mistake, Diagnostic>,
     warnings: BTreeSet<Mistake>,
-    unselected: BTreeMap<PathBuf, BTreeSet<String>>,
+    unselected: BTreeMap<PathBuf, BTreeMap<String, String>>,
     variables: BTreeMap<String, Option<Mistake>>,
     causes: BTreeMap<String, Cause>,
     files: HashMap<PathBuf, FileUse>,
@@ -131,13 +131,13 @@ pub fn record_warning(warning: &Diagnostic) {
     update(|recorded| _ = recorded.warnings.insert(Mistake::of(warning)));
 }
 
-/// Records that the task at `location` is not evaluated because of the tag `never`.
-pub fn record_unselected(location: &SourceLocation) {
+/// Records that the task at `location` is not evaluated because of the tag `never`. `tag` selects it.
+pub fn record_unselected(location: &SourceLocation, tag: &str) {
     update(|recorded| {
         let text = task_text(location);
         let file = checkout::resolve(location.source.path());
         if file.to_str().is_some() && !location.source.is_secret() {
-            recorded.unselected.entry(file).or_default().insert(text);
+            recorded.unselected.entry(file).or_default().insert(text, tag.to_owned());
         }
     });
 }

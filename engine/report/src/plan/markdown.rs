@@ -23,6 +23,9 @@ use terminal::escape::markdown::{code, escape_inline, escape_within_html, fenced
 /// The first line of every rendered plan, used to find and replace an earlier comment.
 pub const MARKER: &str = "<!-- engine plan -->";
 
+/// The last line of a diff for which the CI jobs post no new comment.
+const NO_FINDINGS: &str = "\n<!-- no findings -->\n";
+
 /// Renders the plan in at most `max_bytes` bytes, though never less than its title. File contents
 /// are shortened first. Resources that still do not fit are only counted.
 pub fn render(plan: &Plan, max_bytes: usize) -> String {
@@ -62,6 +65,7 @@ pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
             block_budget,
         ),
         head::render_details(overview, &outline, block_budget),
+        if overview.is_diff_without_findings() { NO_FINDINGS.to_owned() } else { String::new() },
     ];
     let mut tail = String::new();
     for block in blocks {

@@ -127,6 +127,16 @@ impl<'a> Overview<'a> {
         format!("{label}: {}.", counts.join(", "))
     }
 
+    /// Returns true for a diff that has nothing to report but the files that it has not evaluated.
+    pub(crate) fn is_diff_without_findings(&self) -> bool {
+        let Some(review) = &self.annotations.review else { return false };
+        summary_counts(self.plan).is_empty()
+            && self.plan.left.is_empty()
+            && self.plan.warnings.is_empty()
+            && !self.annotations.is_rejected()
+            && review::lists(review).iter().all(|list| list.prominence == Prominence::Footnote)
+    }
+
     /// Names some hosts, or unless `names_all`, counts them if there are several. Placeholders are
     /// never counted. The text is not escaped.
     pub(crate) fn describe_hosts(&self, mut hosts: Vec<&str>, names_all: bool) -> String {

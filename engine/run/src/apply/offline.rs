@@ -183,7 +183,7 @@ fn add_declaration(
     for (digest, _) in
         declaration.unknown_inputs.iter().filter(|(_, label)| label.ends_with(UNRECORDED_FACT))
     {
-        Cause::new(CauseKind::Facts, "facts").record_for(digest);
+        Cause::facts().record_for(digest);
     }
     if declaration.error.is_some() && tolerates_failure(ctx, scope) {
         declaration.unknown_reason.get_or_insert_with(|| "may fail".into());

@@ -216,7 +216,7 @@ impl Collector {
                 context,
             });
         }
-        let shown = (&declaration.origin, &declaration.resource, &declaration.real_name);
+        let shown = (&declaration.origin, &declaration.resource, &declaration.shown_name);
         let line_key = (digest, spool::hash_of(shown));
         let next = u32::try_from(state.lines.len()).unwrap_or(u32::MAX);
         let number = *state.lines.entry(line_key).or_insert(next);

@@ -167,7 +167,10 @@ pub fn compare(
             old.action == Action::Run || old.resource.kind_name() == PACKAGE_LISTS
         };
         for command in removed.extract_if(.., |old| leaves_nothing(old)) {
-            removed_commands.entry(command.resource.to_string()).or_default().insert(host.clone());
+            removed_commands
+                .entry(command.shown_resource().to_string())
+                .or_default()
+                .insert(host.clone());
         }
         let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
         if !resources.is_empty() {
@@ -314,7 +317,7 @@ fn describe_untriggered_handler(handler: &Difference) -> String {
 /// Describes something that is no longer declared. An edit or a removal is named as such, so that
 /// it is not mistaken for the whole resource.
 fn describe_removed(old: &Declaration) -> String {
-    let resource = &old.resource;
+    let resource = &old.shown_resource();
     let is_nameless =
         resource.name.is_empty() || old.has_unknown_name && resource.name == UNKNOWN_PLACEHOLDER;
     let description = if is_nameless && resource.part.is_none() {

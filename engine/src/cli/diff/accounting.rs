@@ -9,7 +9,7 @@ use indexmap::IndexSet;
 use language::unstable::offline::{Cause, CauseKind, FileUse};
 use plan::review::{ChangedFile, FileStatus, HostChange};
 use run::declarations::Effect;
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 /// What has become of the changed files.
@@ -22,7 +22,13 @@ pub(super) struct Accounts {
     pub(super) variables: HashSet<String>,
     /// True if a file that was not evaluated may affect the playbooks that were asked for.
     pub(super) may_differ: bool,
+    /// The files whose effects the report does not show in full, each with the tags that would select
+    /// its unevaluated tasks.
+    pub(super) gaps: BTreeMap<PathBuf, BTreeSet<String>>,
 }
+
+/// The number of missing roles that a file's reason names.
+const MAX_NAMED_ROLES: usize = 3;
 
 pub(super) fn account(
     workspace: &Workspace<'_>,
@@ -117,6 +123,11 @@ pub(super) fn account(
                 _ => None,
             })
         });
+        let file = workspace.checkout.join(path);
+        let tags: BTreeSet<String> = compared
+            .iter()
+            .flat_map(|scope| tags_of_unselected_tasks(scope, &file, note, effects.is_empty()))
+            .collect();
         let mut failures = compared.iter().flat_map(|scope| &scope.failures);
         let mut reason = if note.has_same_data
             && effects.is_empty()
@@ -127,9 +138,7 @@ pub(super) fn account(
             Some(file.reason.to_owned())
         } else if note.owner.as_ref().is_some_and(is_removed_host) {
             None
-        } else if compared.iter().any(|scope| {
-            affects_unselected_task(scope, &workspace.checkout.join(path), note, effects.is_empty())
-        }) {
+        } else if !tags.is_empty() {
             Some(
                 "the change affects tasks with the tag `never`; to evaluate them, pass `--tags`"
                     .to_owned(),
@@ -145,16 +154,9 @@ pub(super) fn account(
                     || *role == cause && note.is_named_by_variable
             };
             let related: Vec<&Cause> = missing_roles.iter().filter(is_related).collect();
-            accounts.causes.extend(
-                missing_roles
-                    .iter()
-                    .filter(|role| related.is_empty() || related.contains(role))
-                    .cloned(),
-            );
-            Some(match related[..] {
-                [role] => format!("{role} may use it"),
-                _ => "roles that are not installed may use it".to_owned(),
-            })
+            let roles = if related.is_empty() { Vec::from_iter(&missing_roles) } else { related };
+            accounts.causes.extend(roles.iter().copied().cloned());
+            Some(format!("{} may use it", describe_roles(&roles)))
         } else if let Some(cause) = cause {
             accounts.causes.insert(cause.clone());
             Some(describe_cause(cause))
@@ -171,7 +173,8 @@ pub(super) fn account(
             None
         } else if note.is_named_by_variable && !missing_roles.is_empty() {
             accounts.causes.extend(missing_roles.iter().cloned());
-            Some("a variable names it, probably for a role that is not installed".to_owned())
+            let roles = describe_roles(&Vec::from_iter(&missing_roles));
+            Some(format!("a variable names it, probably for {roles}"))
         } else if let Some(playbook) = &note.external_role_user
             && note.playbooks.iter().all(is_read)
         {
@@ -211,6 +214,10 @@ pub(super) fn account(
             reason.is_some(),
             &missing_roles,
         ));
+        let has_unknown_values = effects.iter().any(|effect| effect.has_unknown_values);
+        if reason.is_some() && (selects_playbooks || is_in_scope) || has_unknown_values {
+            accounts.gaps.insert(path.clone(), tags);
+        }
         effects.retain(|effect| effect.failure.is_none());
         let status = if !effects.is_empty() {
             FileStatus::HasEffects
@@ -239,24 +246,35 @@ pub(super) fn account(
     accounts
 }
 
-/// Returns true if a task that the tag `never` has left out was edited in this file, or names one of its
-/// changed variables. A task that only the base revision leaves out may run now, and has effects then.
-fn affects_unselected_task(
+/// Returns a tag for each task that `never` has left out, if it was edited in this file or names one of
+/// its changed variables. A task that only the base revision leaves out may run now, and has effects then.
+fn tags_of_unselected_tasks(
     scope: &ComparedScope<'_>,
     file: &Path,
     note: &FileNote,
     has_no_effects: bool,
-) -> bool {
+) -> Vec<String> {
     let [old, new] = scope.summaries.each_ref().map(|summary| &summary.findings.unselected);
-    let no_tasks = BTreeSet::new();
+    let no_tasks = BTreeMap::new();
     let [before, after] = [old, new].map(|tasks| tasks.get(file).unwrap_or(&no_tasks));
-    let mut words = new
-        .values()
-        .flatten()
-        .flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '_'));
-    !after.is_subset(before)
-        || has_no_effects && before != after
-        || words.any(|word| note.variables.values().any(|it| it.dependents.contains(word)))
+    let edited = after.iter().filter(|(text, _)| !before.contains_key(*text));
+    let removed = before.iter().filter(|(text, _)| has_no_effects && !after.contains_key(*text));
+    let readers = new.values().flatten().filter(|(text, _)| {
+        let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
+        words.any(|word| note.variables.values().any(|it| it.dependents.contains(word)))
+    });
+    edited.chain(removed).chain(readers).map(|(_, tag)| tag.clone()).collect()
+}
+
+fn describe_roles(roles: &[&Cause]) -> String {
+    if let [role] = roles {
+        return role.to_string();
+    }
+    let mut names: Vec<String> =
+        roles.iter().take(MAX_NAMED_ROLES).map(|it| it.name.clone()).collect();
+    names
+        .extend((roles.len() > names.len()).then(|| format!("{} more", roles.len() - names.len())));
+    format!("the missing roles {}", names.join(", "))
 }
 
 /// Describes the first task in a file that is new or has changed, but that no host runs.

@@ -4,11 +4,10 @@ use super::access::SandboxAccess;
 use super::git::Repository;
 use super::outcome::Outcome;
 use super::request::EvaluationRequest;
-use super::scope::ComparedScope;
 use super::survey::{Discovery, Plaintext, Revision, Survey, SurveyRequest};
 use super::tree::{RevisionTree, contains_dependencies, normalize};
 use super::workspace::{BASE, HEAD, Workspace};
-use super::{accounting, base, decrypted, role_placeholders};
+use super::{accounting, base, decrypted, fallback, role_placeholders, scope};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::annotations::Base;
@@ -21,6 +20,15 @@ use terminal::paint::Paint;
 
 /// The number of untracked files that a warning names.
 const MAX_NAMED_FILES: usize = 5;
+
+/// What a comparison is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::cli) enum Purpose {
+    /// The report of `engine diff`.
+    Report,
+    /// Separating a plan's drift. The plan has printed the warnings, and assumptions would prove nothing.
+    Drift,
+}
 
 /// The work tree, and the revision to compare it with.
 pub(in crate::cli) struct Revisions {
@@ -70,8 +78,7 @@ impl Revisions {
         self.repository.resolve("HEAD").ok()
     }
 
-    /// Evaluates and compares both revisions. `shows_warnings` is false if a plan has already
-    /// printed the warnings about the work tree.
+    /// Evaluates and compares both revisions.
     ///
     /// # Errors
     /// Fails if the options are invalid for the work tree. Mistakes in a revision are reported instead.
@@ -79,7 +86,7 @@ impl Revisions {
         &self,
         mut request: EvaluationRequest,
         snapshot: Option<&Snapshot>,
-        shows_warnings: bool,
+        purpose: Purpose,
     ) -> Result<Outcome, Vec<Diagnostic>> {
         let temporary = tempfile::Builder::new()
             .prefix("engine-diff-")
@@ -97,6 +104,8 @@ impl Revisions {
         let environment = access.grant_named_paths(&mut request);
         let (base, trees) = self.export(&scratch, &access.shared_untracked)?;
         self.warn_about_untracked_files().map_err(system_error)?;
+        // A plan has already run the work tree's code.
+        request.is_trusted |= purpose == Purpose::Drift;
         request.readable = access.into_readable();
         request.group_names =
             trees[BASE].group_names.union(&trees[HEAD].group_names).cloned().collect();
@@ -114,16 +123,14 @@ impl Revisions {
         if !plaintexts.is_empty() {
             survey = run_survey()?;
         }
+        let is_report = purpose == Purpose::Report;
         let mut outcome =
-            self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, shows_warnings)?;
-        if role_placeholders::may_explain(&outcome, &survey.fallback_roles) {
-            survey.standalone_roles = std::mem::take(&mut survey.fallback_roles);
-            // The project's own report stands if the assumption leads nowhere.
-            if let Ok(assumed) =
-                self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, false)
-            {
-                role_placeholders::replace_if_better(&mut outcome, assumed);
-            }
+            self.evaluate(&mut workspace, &mut survey, &base, &plaintexts, is_report)?;
+        outcome.add_syntax_errors(&survey);
+        if is_report {
+            fallback::evaluate(&mut outcome, &mut workspace, &mut survey, |workspace, survey| {
+                self.evaluate(workspace, survey, &base, &plaintexts, false)
+            });
         }
         decrypted::add_to_review(&plaintexts, &mut outcome.review);
         Ok(outcome)
@@ -146,11 +153,8 @@ impl Revisions {
             (workspace.request.snapshot, role_platforms) = (Some(path), placeholders.families);
         }
         workspace.request.changed_variables = survey.changed_variables(workspace.project);
-        let scopes = survey
-            .scopes
-            .iter()
-            .map(|scope| ComparedScope::new(workspace, survey, scope, &base.revision));
-        let mut scopes = scopes.collect::<io::Result<Vec<_>>>().map_err(system_error)?;
+        let (mut scopes, left_out) =
+            scope::compare_all(workspace, survey, &base.revision).map_err(system_error)?;
         if scopes.is_empty() {
             let error =
                 Diagnostic::input("found no playbook or role among the files that git tracks");
@@ -175,6 +179,21 @@ impl Revisions {
         let accounts = accounting::account(workspace, survey, &scopes);
         let mut outcome =
             Outcome::combine(base.clone(), self.root(), scopes, accounts, survey.is_discovered);
+        if !left_out.is_empty() {
+            let count = left_out.len();
+            for reason in outcome
+                .review
+                .files
+                .iter_mut()
+                .filter(|it| it.is_incomplete())
+                .flat_map(|it| &mut it.reason)
+            {
+                *reason += &format!(
+                    "; inventories without its group or host were left out ({count}), so name them with `-i`"
+                );
+            }
+            left_out.iter().rev().for_each(|index| _ = survey.scopes.remove(*index));
+        }
         if !survey.standalone_roles.is_empty() {
             role_placeholders::remove_repeats(&mut outcome);
         }

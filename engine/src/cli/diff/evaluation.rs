@@ -12,6 +12,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::locks::lock;
 use language::unstable::offline;
 use plan::event::{Event, Observer};
+use protocol::value::Value;
 use run::declarations::{Collector, Snapshot};
 use std::collections::HashSet;
 use std::fs::File;
@@ -61,8 +62,8 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
         serde_json::from_reader(io::stdin().lock()).map_err(pipe_error)?;
     let mut out = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(pipe_error)?);
     let declarations = out.try_clone().map_err(pipe_error)?;
-    let snapshot = request.snapshot.as_deref().map(Snapshot::read).transpose()?;
-    sandbox::enter(&request.readable)?;
+    let mut snapshot = request.snapshot.as_deref().map(Snapshot::read).transpose()?;
+    sandbox::enter(&request.readable, request.is_trusted)?;
     if let Some(survey) = &request.survey {
         write_summary(&mut out, &survey.survey()).map_err(pipe_error)?;
         return Ok(EXIT_DONE);
@@ -84,6 +85,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     let changed_variables = std::mem::take(&mut request.changed_variables);
     offline::set_changed_variables(changed_variables.names.iter().cloned().collect());
     let targets = std::mem::take(&mut request.targets);
+    let typical_facts = request.typical_facts.as_ref().map(Value::from_json);
     let reads_only_inventory = request.reads_only_inventory;
     let (hosts, playbook, connection) = request.into_options();
     if reads_only_inventory {
@@ -96,6 +98,12 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     }
     let session = Session::open(&hosts, &playbook, &connection, false)?;
     let mut summary = summarize(&session);
+    if let Some(facts) = typical_facts.as_ref().and_then(Value::as_map) {
+        let snapshot = snapshot.insert(Snapshot::empty());
+        for host in session.inventory_and_limit().0.hosts.keys() {
+            snapshot.import_facts(host.clone(), facts, u64::MAX, &|_| false);
+        }
+    }
     let collector =
         Arc::new(Collector::new(Box::new(declarations), snapshot).watching(changed_variables));
     let observer =

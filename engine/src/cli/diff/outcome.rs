@@ -1,16 +1,18 @@
 //! Combines the comparisons of all scopes into one report.
 
 use super::accounting::Accounts;
+use super::fallback::Assumed;
 use super::request::ProjectSummary;
 use super::scope::ComparedScope;
+use super::survey::Survey;
 use super::workspace::HEAD;
 use indexmap::{IndexMap, IndexSet};
 use language::unstable::offline::{Cause, CauseKind};
 use plan::annotations::Base;
 use plan::review::{self, Review, UnknownCause};
 use run::declarations::Comparison;
-use std::collections::{BTreeSet, HashSet};
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
 
 /// How the work tree differs from its base.
 pub(in crate::cli) struct Outcome {
@@ -23,6 +25,12 @@ pub(in crate::cli) struct Outcome {
     pub(super) has_differences: bool,
     /// True if mistakes keep every play on the command line from being evaluated.
     pub(super) is_unusable: bool,
+    /// See [`Accounts::gaps`].
+    pub(super) gaps: BTreeMap<PathBuf, BTreeSet<String>>,
+    /// True if facts may make more of the report known.
+    pub(super) lacks_facts: bool,
+    /// What further evaluations have found under assumptions.
+    pub(super) assumed: Vec<Assumed>,
 }
 
 impl Outcome {
@@ -52,6 +60,10 @@ impl Outcome {
         }
         causes.extend(scopes.iter().flat_map(|scope| &scope.causes).cloned());
         review.causes = describe_causes(&causes, &scopes);
+        let summaries = scopes.iter().flat_map(|scope| &scope.summaries);
+        let lacks_facts = summaries
+            .flat_map(|it| it.findings.causes.values())
+            .any(|it| it.kind == CauseKind::DynamicName || *it == Cause::facts());
         let (mut new_problems, mut old_problems, mut comparisons) =
             (IndexSet::new(), IndexSet::new(), Vec::new());
         let mut variables: IndexMap<_, Vec<String>> = IndexMap::new();
@@ -66,6 +78,7 @@ impl Outcome {
             for (group, hosts) in summary.groups {
                 project.groups.entry(group).or_default().extend(hosts);
             }
+            project.hosts.get_or_insert_default().extend(summary.hosts.into_iter().flatten());
             project.protections.extend(summary.protections);
             project.placeholders.extend(summary.placeholders);
             new_problems.extend(scope.new_problems);
@@ -111,6 +124,17 @@ impl Outcome {
             review,
             has_differences,
             is_unusable,
+            gaps: accounts.gaps,
+            lacks_facts,
+            assumed: Vec::new(),
+        }
+    }
+
+    /// Adds the broken Jinja in the files that were not evaluated, unless the report has a mistake already.
+    pub(super) fn add_syntax_errors(&mut self, survey: &Survey) {
+        if self.review.new_problems.is_empty() && self.comparison.plan.totals().failed == 0 {
+            let notes = self.gaps.keys().filter_map(|path| survey.files.get(path));
+            self.review.new_problems.extend(notes.filter_map(|note| note.syntax_error.clone()));
         }
     }
 }
@@ -161,7 +185,7 @@ fn describe_scope(compared: &ComparedScope<'_>) -> review::Scope {
     review::Scope {
         directory: scope.directory.display().to_string(),
         inventory,
-        playbook_count: scope.playbook_count.max(playbooks.len()),
+        playbook_count: scope.entry_points.len().max(playbooks.len()),
         playbooks: playbooks.iter().map(|path| path.display().to_string()).collect(),
     }
 }

@@ -21,7 +21,7 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) limit: Option<String>,
     pub(super) playbooks: Vec<PathBuf>,
     pub(super) extra_vars: Vec<String>,
-    tags: Vec<String>,
+    pub(super) tags: Vec<String>,
     skip_tags: Vec<String>,
     start_at_task: Option<String>,
     sensitive: Vec<String>,
@@ -34,6 +34,8 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) snapshot: Option<PathBuf>,
     /// The only files and directories that the process may read.
     pub(super) readable: Vec<PathBuf>,
+    /// True if the revisions may be evaluated on a system without a sandbox.
+    pub(super) is_trusted: bool,
     /// The groups that a dynamic inventory may have hosts in.
     pub(super) group_names: Vec<String>,
     /// The collections that came with an installation of Ansible.
@@ -50,6 +52,8 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) reads_only_inventory: bool,
     /// In a repository of roles: their directories, by the names under which they are used.
     pub(super) own_roles: BTreeMap<String, PathBuf>,
+    /// The facts to assume for every host.
+    pub(super) typical_facts: Option<serde_json::Value>,
     /// If set, the process surveys both revisions instead of evaluating one.
     pub(super) survey: Option<SurveyRequest>,
 }
@@ -81,6 +85,7 @@ impl EvaluationRequest {
                 .collect(),
             snapshot: None,
             readable: Vec::new(),
+            is_trusted: false,
             group_names: Vec::new(),
             bundled_collections: offline::bundled_collection_paths(),
             checkout: Default::default(),
@@ -90,6 +95,7 @@ impl EvaluationRequest {
             targets: Vec::new(),
             reads_only_inventory: false,
             own_roles: BTreeMap::new(),
+            typical_facts: None,
             survey: None,
         }
     }

@@ -1,13 +1,10 @@
 //! Makes up a project for changed roles that no project evaluates: one host for each OS family, and a
 //! playbook for each role.
 
-mod platforms;
-
 use super::outcome::Outcome;
-use super::survey::{Scope, StandaloneRole, Survey, Target};
+use super::survey::{Scope, Survey, Target};
+use super::systems::System;
 use super::workspace::{HEAD, Workspace};
-use plan::review::FileStatus;
-use platforms::System;
 use run::declarations::Snapshot;
 use serde_json::json;
 use std::collections::{BTreeMap, HashSet};
@@ -103,35 +100,6 @@ pub(super) fn add(workspace: &mut Workspace<'_>, survey: &mut Survey) -> io::Res
         ..Scope::default()
     }];
     Ok(placeholders)
-}
-
-/// Returns true if a report has no finding, and all that it has not evaluated belongs to these roles.
-pub(super) fn may_explain(outcome: &Outcome, roles: &[StandaloneRole]) -> bool {
-    let files = |status| outcome.review.files.iter().filter(move |file| file.status == status);
-    let is_in_role =
-        |path: &str| roles.iter().any(|role| Path::new(path).starts_with(&role.directory));
-    !outcome.comparison.has_differences()
-        && outcome.review.new_problems.is_empty()
-        && files(FileStatus::HasEffects).next().is_none()
-        && files(FileStatus::NotEvaluated).next().is_some()
-        && files(FileStatus::NotEvaluated).all(|file| is_in_role(&file.path))
-}
-
-/// Replaces a report with that for placeholder hosts, if it shows effects. A mistake there does not
-/// count, because the role's real callers may supply what it lacks.
-pub(super) fn replace_if_better(outcome: &mut Outcome, mut assumed: Outcome) {
-    let has_effects = assumed.review.files.iter().any(|file| file.status == FileStatus::HasEffects);
-    if has_effects
-        && assumed.review.new_problems.is_empty()
-        && assumed.comparison.plan.totals().failed == 0
-    {
-        let mut files = outcome.review.files.iter();
-        let gap = files.find(|file| file.status == FileStatus::NotEvaluated);
-        let reason = gap.and_then(|file| file.reason.as_deref()).unwrap_or_default();
-        let label = format!("this assumes typical hosts and the role's defaults, since {reason}");
-        assumed.comparison.plan.warnings.insert(0, label);
-        *outcome = assumed;
-    }
 }
 
 /// Removes the changes of a test playbook that the role's defaults make on the same system too.

@@ -13,14 +13,18 @@ const SYSTEM_FILES: [&str; 3] = ["/dev/urandom", "/etc/localtime", "/usr/share/z
 /// any but the `readable` ones. It must not have other threads yet.
 ///
 /// # Errors
-/// Fails if the kernel cannot enforce this.
-pub(super) fn enter(readable: &[PathBuf]) -> Result<()> {
+/// Fails if the kernel cannot enforce this, unless the project `is_trusted`.
+pub(in crate::cli) fn enter(readable: &[PathBuf], is_trusted: bool) -> Result<()> {
     let mut readable: Vec<PathBuf> =
         readable.iter().filter_map(|path| path.canonicalize().ok()).collect();
     language::confinement::confine(readable.clone());
     readable.extend(SYSTEM_FILES.map(PathBuf::from));
-    ::sandbox::confine(&readable).map_err(|error| {
-        let summary = "cannot create the sandbox in which revisions are evaluated";
-        Box::new(Diagnostic::new(Kind::System, summary).note(error.to_string()))
-    })
+    match ::sandbox::confine(&readable) {
+        Err(error) if !is_trusted => {
+            let summary = "cannot create the sandbox in which revisions are evaluated";
+            let error = Diagnostic::new(Kind::System, summary).note(error.to_string());
+            Err(Box::new(error.hint("if you trust both revisions, pass `--trusted`")))
+        }
+        _ => Ok(()),
+    }
 }

@@ -32,8 +32,44 @@ pub(super) struct ComparedScope<'a> {
     pub(super) messages: String,
 }
 
+/// Compares the survey's scopes. Also returns the indexes of those that it has left out.
+///
+/// The variables of a group reach an inventory without that group only if a task loads their file. If
+/// the file's name cannot be computed, each such inventory would yield only the same unknown results,
+/// at the cost of a whole evaluation. The smallest one then stands for the others.
+pub(super) fn compare_all<'a>(
+    workspace: &Workspace<'_>,
+    survey: &'a Survey,
+    base_name: &str,
+) -> io::Result<(Vec<ComparedScope<'a>>, BTreeSet<usize>)> {
+    let mut pending: Vec<_> = survey.scopes.iter().enumerate().collect();
+    pending.sort_by_key(|(_, scope)| scope.foreign_size);
+    let (mut compared, mut left_out, mut is_futile) = (BTreeMap::new(), BTreeSet::new(), false);
+    for (index, scope) in pending {
+        if is_futile {
+            left_out.insert(index);
+            continue;
+        }
+        let result = ComparedScope::new(workspace, survey, scope, base_name)?;
+        is_futile = scope.foreign_size.is_some() && result.has_only_unknowns(workspace, survey);
+        compared.insert(index, result);
+    }
+    Ok((compared.into_values().collect(), left_out))
+}
+
 impl<'a> ComparedScope<'a> {
-    pub(super) fn new(
+    /// Returns true if tasks may load every changed file under a computed name, and no result is known.
+    fn has_only_unknowns(&self, workspace: &Workspace<'_>, survey: &Survey) -> bool {
+        let is_guessed = |path: &PathBuf| {
+            let usage = self.summaries[HEAD].findings.files.get(&workspace.checkout.join(path));
+            matches!(usage, Some(FileUse::Partial(cause)) if cause.kind == CauseKind::DynamicName)
+        };
+        survey.files.iter().all(|(path, note)| note.is_auxiliary || is_guessed(path))
+            && self.comparison.plan.results().iter().all(|result| result.row.is_unknown())
+            && self.new_problems.is_empty()
+    }
+
+    fn new(
         workspace: &Workspace<'_>,
         survey: &Survey,
         scope: &'a Scope,

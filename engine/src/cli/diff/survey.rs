@@ -11,8 +11,10 @@ mod projects;
 mod reach;
 mod references;
 mod roles;
+mod syntax;
 mod targets;
 
+use crate::cli::diff::systems::Mentions;
 use crate::cli::diff::tree::normalize;
 use dependencies::RoleUpdate;
 use index::Index;
@@ -20,6 +22,7 @@ use inventories::Sources;
 use inventory::{Inventory, ReadOptions};
 use layout::Owner;
 pub(super) use plaintexts::Plaintext;
+use plan::review::Problem;
 use reach::{Playbooks, Reach, Tracer};
 pub(super) use roles::StandaloneRole;
 use run::declarations::ChangedVariables;
@@ -80,6 +83,8 @@ pub(super) struct Survey {
     pub(super) standalone_roles: Vec<StandaloneRole>,
     /// The roles of a repository that has a project. They stand alone if it says nothing about a change.
     pub(super) fallback_roles: Vec<StandaloneRole>,
+    /// The operating systems that the project names, the most frequent first.
+    pub(super) platforms: Vec<String>,
 }
 
 impl Survey {
@@ -106,7 +111,7 @@ pub(super) struct VariableNote {
 }
 
 /// Playbooks to evaluate with one inventory.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Scope {
     /// The project directory, to which the other paths are relative.
     pub(super) directory: PathBuf,
@@ -114,10 +119,13 @@ pub(super) struct Scope {
     pub(super) inventory: [Option<Sources>; 2],
     /// `None` for the playbooks on the command line.
     pub(super) targets: Option<Vec<Target>>,
-    pub(super) playbook_count: usize,
+    /// All playbooks of the project that are run on their own, relative to the repository.
+    pub(super) entry_points: Vec<PathBuf>,
     /// The hosts whose groups or inline variables differ, if those are known.
     pub(super) changed_hosts: Option<BTreeSet<String>>,
     pub(super) is_inventory_changed: bool,
+    /// The number of its hosts, if all changes are to the variables of groups and hosts that it lacks.
+    pub(super) foreign_size: Option<usize>,
     /// True if the directory has `group_vars` or `host_vars`, but no playbook or inventory to use them.
     pub(super) has_detached_variables: bool,
 }
@@ -153,10 +161,14 @@ pub(super) struct FileNote {
     pub(super) external_role_user: Option<PathBuf>,
     /// True if an inventory variable holds its path.
     pub(super) is_named_by_variable: bool,
-    /// The host patterns of the plays that use it, if those are known.
+    /// The host patterns of its own plays, and of the plays that use it if those are known.
     pub(super) patterns: BTreeSet<String>,
     /// The host patterns of its playbooks that have a default which `-e` is meant to override.
     pub(super) open_patterns: Vec<(PathBuf, String)>,
+    /// The variables that are the whole host pattern of a play in its playbooks.
+    pub(super) pattern_variables: BTreeSet<String>,
+    /// The Jinja syntax error that only the new revision has.
+    pub(super) syntax_error: Option<Problem>,
     /// True if only its comments or formatting have changed.
     pub(super) has_same_data: bool,
     /// True for documentation and the files of other tools.
@@ -283,7 +295,26 @@ impl SurveyRequest {
         let roles = if is_unspecified { roles::find(self) } else { Vec::new() };
         let (fallback_roles, standalone_roles) =
             if has_project { (roles, Vec::new()) } else { (Vec::new(), roles) };
-        Survey { scopes, is_discovered, files, plaintexts, standalone_roles, fallback_roles }
+        let platforms = self.count_systems().platforms();
+        Survey {
+            scopes,
+            is_discovered,
+            files,
+            plaintexts,
+            standalone_roles,
+            fallback_roles,
+            platforms,
+        }
+    }
+
+    fn count_systems(&self) -> Mentions {
+        let (head, mut mentions) = (&self.revisions[1], Mentions::default());
+        for path in head.files.iter().filter(|it| layout::is_yaml(it) && !layout::is_auxiliary(it))
+        {
+            mentions.add(&path.to_string_lossy());
+            mentions.add(&head.read(path).unwrap_or_default());
+        }
+        mentions
     }
 
     /// Adds the changed variables of an inventory file, if it can be read on its own.
@@ -373,6 +404,7 @@ impl SurveyRequest {
             has_same_data: matches!(&roots, [Some(old), Some(new)] if references::is_same_data(old, new)),
             is_auxiliary: layout::is_auxiliary(path),
             is_playbook: index.playbooks.contains_key(path),
+            syntax_error: syntax::new_error(&self.revisions, path),
             role_updates: dependencies::of_requirements(path, &roots),
             owner: layout::owner(path)
                 .map(|(Owner::Group(name) | Owner::Host(name))| name.to_owned()),
@@ -431,6 +463,7 @@ impl SurveyRequest {
                 .get(path.as_path())
                 .into_iter()
                 .flat_map(|playbook| &playbook.patterns);
+            note.pattern_variables.extend(patterns.clone().filter_map(|it| only_variable(it)));
             let open = patterns.filter(|pattern| {
                 pattern.contains("default(") && !pattern.contains("default('all')")
             });
@@ -439,6 +472,8 @@ impl SurveyRequest {
         note.is_named_by_variable = note.owner.is_none() && !reach.by_owner.is_empty();
         note.patterns =
             reach.plays.iter().flat_map(|plays| plays.values()).flatten().cloned().collect();
+        note.patterns
+            .extend(index.playbooks.get(path).into_iter().flat_map(|it| it.patterns.clone()));
         note.affects_other_hosts = !reach.playbooks.is_empty();
         note.readers = reach.readers.iter().copied().map(Path::to_owned).collect();
         (note, reach)
@@ -498,7 +533,7 @@ impl SurveyRequest {
                 let mut scope = Scope {
                     directory: directory.to_owned(),
                     inventory,
-                    playbook_count: playbooks.len(),
+                    entry_points: playbooks.iter().map(|path| path.to_path_buf()).collect(),
                     has_detached_variables,
                     ..Scope::default()
                 };
@@ -544,6 +579,17 @@ impl SurveyRequest {
             hosts: hosts.map(Vec::from_iter),
         };
         scope.targets = Some(targets.into_iter().map(target).collect());
+        let is_foreign = |path: &PathBuf| {
+            let mut both = inventories.iter().flatten();
+            match layout::owner(path) {
+                Some(Owner::Group(name)) => both.all(|it| !it.groups.contains_key(name)),
+                Some(Owner::Host(name)) => both.all(|it| !it.hosts.contains_key(name)),
+                None => layout::is_auxiliary(path),
+            }
+        };
+        let new = inventories.as_ref().map(|[_, new]| new);
+        scope.foreign_size =
+            new.filter(|_| self.changed.iter().all(is_foreign)).map(|new| new.hosts.len());
         scope.changed_hosts = inventories.map(|_| changed_hosts);
     }
 }
@@ -553,4 +599,14 @@ fn is_source(file: &Path, sources: &[impl AsRef<Path>]) -> bool {
     sources.iter().any(|source| file.starts_with(source))
         && layout::owner(file).is_none()
         && !layout::is_auxiliary(file)
+}
+
+/// Returns `target` for the host pattern `{{ target }}`.
+fn only_variable(pattern: &str) -> Option<String> {
+    let expression = pattern.trim().strip_prefix("{{")?.strip_suffix("}}")?.trim();
+    let name = expression
+        .strip_suffix("mandatory")
+        .map_or(expression, |it| it.trim_end_matches([' ', '|']));
+    (!name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_'))
+        .then(|| name.to_owned())
 }

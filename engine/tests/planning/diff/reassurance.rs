@@ -236,7 +236,11 @@ fn what_becomes_unknown_may_still_be_declared() {
         edit(&project, "site.yaml", old, new);
     }
     let report = project.run(0, DIFF);
-    for expected in [" 1 no longer declared", "  package zsh\n", "previously user ann, user bob"] {
+    for expected in [
+        " 2 no longer declared",
+        "  package zsh\n  group shop (on a typical Debian 12 host)\n",
+        "user {{ item }}  previously user ann, user bob",
+    ] {
         assert!(report.contains(expected), "{report}");
     }
 }

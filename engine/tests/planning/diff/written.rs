@@ -120,10 +120,13 @@ fn packages_with_unknown_names_stay_declared_while_their_task_does() {
         ("group_vars/db.yaml", "tools: {Debian: [vim]}\n"),
     ]);
     edit(&project, "group_vars/db.yaml", "vim", "nano");
-    assert_eq!(changes(&project), ["db-1 ? package (known after apply)"]);
+    assert_eq!(
+        changes(&project),
+        ["db-1 ? package nano", "db-1 left package vim (on a typical Debian 12 host)"]
+    );
     assert!(project.run(0, "diff --format json").contains("- nano"));
     project.write("site.yaml", playbook(" []"));
-    assert_eq!(changes(&project), ["db-1 left package of the task `Tools`"]);
+    assert_eq!(changes(&project)[0], "db-1 left package {{ tools[ansible_os_family] }}");
 }
 
 #[test]

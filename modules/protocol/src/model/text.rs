@@ -35,17 +35,20 @@ pub struct Text {
     first: String,
     /// Each gap, with the literal text that follows it.
     rest: Vec<(Gap, String)>,
+    /// The template expressions behind some gaps, by the gap's index. Only a diff has them.
+    #[serde(skip)]
+    expressions: Vec<(usize, String)>,
 }
 
 impl Text {
     /// Creates a text without gaps.
     pub fn literal(text: impl Into<String>) -> Text {
-        Text { first: text.into(), rest: Vec::new() }
+        Text { first: text.into(), ..Text::default() }
     }
 
     /// Creates a text that consists of one gap.
     pub fn gap(gap: Gap) -> Text {
-        Text { first: String::new(), rest: vec![(gap, String::new())] }
+        Text { rest: vec![(gap, String::new())], ..Text::default() }
     }
 
     /// Appends literal text.
@@ -56,6 +59,26 @@ impl Text {
     /// Appends a gap.
     pub fn push_gap(&mut self, gap: Gap) {
         self.rest.push((gap, String::new()));
+    }
+
+    /// Appends a gap for the unknown value of a template expression.
+    #[doc(hidden)]
+    pub fn push_expression(&mut self, expression: String) {
+        self.expressions.push((self.rest.len(), expression));
+        self.push_gap(Gap::Unknown);
+    }
+
+    /// Returns the text with expressions in place of their gaps, or `None` if it has none.
+    #[doc(hidden)]
+    pub fn with_expressions(&self) -> Option<String> {
+        let mut expressions = self.expressions.iter().peekable();
+        expressions.peek()?;
+        let mut text = self.first.clone();
+        for (index, (gap, literal)) in self.rest.iter().enumerate() {
+            let expression = expressions.next_if(|(at, _)| *at == index);
+            text.extend([expression.map_or(gap.placeholder(), |(_, text)| text), literal]);
+        }
+        Some(text)
     }
 
     /// Joins texts without a separator.
@@ -88,7 +111,7 @@ impl Text {
     /// Returns the text without leading and trailing whitespace.
     #[must_use]
     pub fn trim(&self) -> Text {
-        let mut text = Text { first: self.first.trim_start().to_owned(), rest: self.rest.clone() };
+        let mut text = Text { first: self.first.trim_start().to_owned(), ..self.clone() };
         let last = text.rest.last_mut().map_or(&mut text.first, |(_, last)| last);
         last.truncate(last.trim_end().len());
         text
@@ -103,7 +126,7 @@ impl Text {
     #[must_use]
     pub fn map_literals(&self, transform: impl Fn(&str) -> String) -> Text {
         let rest = self.rest.iter().map(|(gap, part)| (*gap, transform(part))).collect();
-        Text { first: transform(&self.first), rest }
+        Text { first: transform(&self.first), rest, expressions: self.expressions.clone() }
     }
 
     /// Returns the literal text before the first gap.

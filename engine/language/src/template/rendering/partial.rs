@@ -8,7 +8,8 @@ use crate::template::before_2_19::{self, Conversion};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, CHECK_PLACEHOLDERS, END_ASSIGNMENT, END_CONDITION,
-    END_MACRO_DEFINITION, END_OUTPUT, LAST_KNOWN, SECRET_MARKER, UNKNOWN, UNKNOWN_MARKER,
+    END_MACRO_DEFINITION, END_OUTPUT, EXPRESSION_MARKER, LAST_KNOWN, SECRET_MARKER, UNKNOWN,
+    UNKNOWN_MARKER,
 };
 use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::output_text;
@@ -17,6 +18,7 @@ use crate::template::values::frame::Frame;
 use crate::template::values::taint::{self, Taint, TaintKind};
 use crate::template::values::undefined::Placeholder;
 use crate::yaml::Node;
+use data_encoding::HEXLOWER;
 use minijinja::{Environment, Error, Value as JinjaValue};
 use protocol::model::text::{Gap, Text};
 use std::cell::RefCell;
@@ -61,15 +63,15 @@ fn end_tracking() -> TaintKind {
     taint::take_since(before)
 }
 
-/// Ends a printed expression and returns what to print: its value, `UNKNOWN_MARKER` if it
+/// Ends a printed expression and returns what to print: its value, `unknown_marker` if it
 /// depends on an unknown value, or `SECRET_MARKER` if on a secret.
-fn end_output(_: bool, value: JinjaValue) -> JinjaValue {
+fn end_output(unknown_marker: JinjaValue, value: JinjaValue) -> JinjaValue {
     match end_tracking() {
         TaintKind::Clean => value,
         // A string that already contains placeholders is printed as is. Anything else derived from
         // one becomes a placeholder.
         TaintKind::PartialString if has_placeholders(&value) => value,
-        TaintKind::PartialString | TaintKind::Unknown => JinjaValue::from(UNKNOWN_MARKER),
+        TaintKind::PartialString | TaintKind::Unknown => unknown_marker,
         TaintKind::Secret => JinjaValue::from(SECRET_MARKER),
     }
 }
@@ -186,20 +188,26 @@ fn render_partially(
     }
     let output =
         output_text(&restore_trailing_newlines(result.ok()?, body, &syntax.newline)).ok()?;
-    let fill_gaps =
-        |sample: &str| output.replace(UNKNOWN_MARKER, sample).replace(SECRET_MARKER, sample);
+    let text = markers_to_gaps(&output);
+    let fill_gaps = |sample: &str| text.literals().collect::<Vec<_>>().join(sample);
     // A list or dictionary would be written in another form than this text.
     if line_offset.is_none() && before_2_19::may_convert_when_known(fill_gaps) {
         return None;
     }
-    Some(markers_to_gaps(&output))
+    Some(text)
 }
 
 fn markers_to_gaps(output: &str) -> Text {
     let mut text = Text::default();
-    for (index, section) in output.split(UNKNOWN_MARKER).enumerate() {
+    for (index, mut section) in output.split(UNKNOWN_MARKER).enumerate() {
         if index > 0 {
-            text.push_gap(Gap::Unknown);
+            match split_expression(section) {
+                Some((expression, rest)) => {
+                    text.push_expression(expression);
+                    section = rest;
+                }
+                None => text.push_gap(Gap::Unknown),
+            }
         }
         for (index, literal) in section.split(SECRET_MARKER).enumerate() {
             if index > 0 {
@@ -209,4 +217,10 @@ fn markers_to_gaps(output: &str) -> Text {
         }
     }
     text
+}
+
+/// Splits the text after `UNKNOWN_MARKER` into the unknown expression and the rest.
+fn split_expression(section: &str) -> Option<(String, &str)> {
+    let (encoded, rest) = section.strip_prefix(EXPRESSION_MARKER)?.split_once(')')?;
+    Some((String::from_utf8(HEXLOWER.decode(encoded.as_bytes()).ok()?).ok()?, rest))
 }

@@ -6,14 +6,19 @@ use crate::plan::outline::{self, Outline, format_machines};
 use crate::plan::overview::Overview;
 use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
-use plan::{HostResult, PlannedChange, PlannedResult};
+use plan::{HostResult, PlannedChange, PlannedField, PlannedResult};
 use protocol::change::Action;
+use protocol::model::format1::read_text;
+use protocol::model::text::Gap;
+use protocol::value::Value;
 use terminal::escape::markdown::{code, escape_inline};
 
 /// A longer list would bury what follows it.
 const MAX_LINES: usize = 40;
 /// Longer commands are cut.
 const MAX_NAME_CHARS: usize = 120;
+/// The room for changed arguments. Those that do not fit are only in the details.
+const MAX_ARGUMENT_CHARS: usize = 100;
 
 /// What hosts must have in common to share a line.
 #[derive(PartialEq, Eq, Hash)]
@@ -22,6 +27,7 @@ struct Key<'a> {
     text: String,
     delegate: Option<&'a str>,
     is_drift: bool,
+    assumption: Option<&'a str>,
 }
 
 struct Line<'a> {
@@ -44,7 +50,9 @@ pub(super) fn render<'a>(
         }
         let mut add = |number: Option<usize>, text: String, general: String, affects_service| {
             let is_drift = overview.annotations.is_drift(play_index, task_index, host, number);
-            let key = Key { text: general, delegate: row.delegate.as_deref(), is_drift };
+            let assumption = overview.annotations.assumptions.get(&play_index).map(String::as_str);
+            let key =
+                Key { text: general, delegate: row.delegate.as_deref(), is_drift, assumption };
             let new = || Line { text, hosts: IndexSet::new(), affects_service };
             lines.entry(key).or_insert_with(new).hosts.insert(host);
         };
@@ -56,9 +64,10 @@ pub(super) fn render<'a>(
         for (number, change) in row.changes.iter().enumerate() {
             if change.destruction().is_none() && !change.needed {
                 let name = if change.name.is_empty() { task_name } else { &change.name };
-                let general = replace_host_name(name, host);
-                let [text, general] = [name, general.as_deref().unwrap_or(name)]
-                    .map(|name| describe(change, name, row));
+                let text = describe(change, name, row, str::to_owned);
+                let without_host =
+                    |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.to_owned());
+                let general = describe(change, name, row, without_host);
                 add(Some(number), text, general, change.resource_kind().is_service());
             }
         }
@@ -71,11 +80,22 @@ pub(super) fn render<'a>(
         room -= usize::from(is_kept && !line.affects_service);
         is_kept
     });
-    let item = |(key, line): (&Key<'_>, &Line<'_>)| {
-        let hosts = overview.describe_hosts(line.hosts.iter().copied().collect(), true);
+    let mut last_assumption = None;
+    let item = |(key, line): (&Key<'a>, &Line<'_>)| {
+        let is_placeholder =
+            |host: &&str| overview.annotations.placeholder_hosts.iter().any(|it| it == host);
+        let hosts = if key.assumption.is_some() && line.hosts.iter().all(is_placeholder) {
+            String::new()
+        } else {
+            let hosts = overview.describe_hosts(line.hosts.iter().copied().collect(), true);
+            format!(" on {}", escape_inline(&format_machines(hosts, key.delegate)))
+        };
+        let heading = key.assumption.filter(|it| last_assumption.replace(*it) != Some(*it));
+        let heading =
+            heading.map(|label| format!("\nEvaluated {}:\n\n", super::format_message(label)));
         let text = if line.hosts.len() > 1 { &key.text } else { &line.text };
         let drift = if key.is_drift { ", as drift" } else { "" };
-        format!("- {text} on {}{drift}\n", escape_inline(&format_machines(hosts, key.delegate)))
+        format!("{}- {text}{hosts}{drift}\n", heading.unwrap_or_default())
     };
     let mut items: Vec<String> = lines.iter().map(item).collect();
     items.extend(
@@ -84,7 +104,14 @@ pub(super) fn render<'a>(
     fit::join_items(&items, max_bytes)
 }
 
-fn describe(change: &PlannedChange, name: &str, row: &PlannedResult) -> String {
+/// Describes a change, with its name and values converted by `convert`.
+fn describe(
+    change: &PlannedChange,
+    name: &str,
+    row: &PlannedResult,
+    convert: impl Fn(&str) -> String,
+) -> String {
+    let name = convert(name);
     let is_uncertain = outline::is_uncertain(row, change);
     let may = if is_uncertain { "may " } else { "" };
     let field = |name: &str| change.fields.iter().find(|field| field.name == name);
@@ -100,10 +127,42 @@ fn describe(change: &PlannedChange, name: &str, row: &PlannedResult) -> String {
     let mut shown: String =
         name.trim().lines().next().unwrap_or_default().chars().take(MAX_NAME_CHARS).collect();
     shown.extend((shown.len() < name.trim().len()).then_some('…'));
-    let version = field("version").filter(|field| field.diff.is_none()).map(|field| {
+    let mut line = format!("{verb}{} {}", escape_inline(&change.kind), code(&shown));
+    let transition = |field: &PlannedField| {
         let (before, after) = outline::format_values(change.action, field);
-        let before = before.map(|before| format!(" {} →", code(&truncate_line(&before))));
-        format!("{} {}", before.unwrap_or_default(), code(&truncate_line(&after)))
-    });
-    format!("{verb}{} {}{}", escape_inline(&change.kind), code(&shown), version.unwrap_or_default())
+        let before = before.map(|before| format!("{} → ", code(&truncate_line(&convert(&before)))));
+        before.unwrap_or_default() + &code(&truncate_line(&convert(&after)))
+    };
+    if let Some(version) = field("version").filter(|field| field.diff.is_none()) {
+        return format!("{line} {}", transition(version));
+    }
+    let is_plain = |value: &Value| {
+        value
+            .as_str()
+            .is_none_or(|text| !text.contains('\n') && !read_text(text).has(Gap::Withheld))
+    };
+    let is_listed = |field: &&PlannedField| {
+        matches!(change.action, Action::Update | Action::Run)
+            && field.diff.is_none()
+            && field.before != Value::Null
+            && is_plain(&field.before)
+            && is_plain(&field.after)
+    };
+    let is_in_verb = |field: &&PlannedField| {
+        field.name == "state" && verb != action_verb(change.action, is_uncertain)
+    };
+    let fields = || change.notable_fields().filter(|field| !is_in_verb(field));
+    let (mut arguments, mut room) = (Vec::new(), MAX_ARGUMENT_CHARS);
+    for field in fields().filter(is_listed) {
+        let text = format!("{} {}", escape_inline(&field.name), transition(field));
+        if let Some(rest) = room.checked_sub(text.chars().count()) {
+            arguments.push(text);
+            room = rest;
+        }
+    }
+    if !arguments.is_empty() {
+        let more = if arguments.len() < fields().count() { ", …" } else { "" };
+        line += &format!(" ({}{more})", arguments.join(", "));
+    }
+    line
 }

@@ -73,7 +73,7 @@ fn a_plan_for_a_comment() {
 
     #### Changes
 
-    - **change** file `/etc/x` on web&#91;1:3&#93;, db
+    - **change** file `/etc/x` (mode `0644` → `` `x` ``, …) on web&#91;1:3&#93;, db
 
     <details><summary>Details for <b>web&#91;1:3&#93;, db</b> (4 hosts)</summary>
 

@@ -41,6 +41,12 @@ impl RenderedArgument {
         if url_passwords::is_in(&text) { url_passwords::redact(&text).into() } else { text }
     }
 
+    /// Returns the value with the expression of each unknown part, if it has such parts.
+    pub(super) fn text_with_expressions(&self) -> Option<Arc<str>> {
+        let text = self.display_text.as_ref()?.with_expressions()?;
+        Some(url_passwords::redact(&private_keys::redact(&text)).into())
+    }
+
     fn text_with_url_passwords(&self) -> Arc<str> {
         match (&self.display_text, &self.value) {
             (Some(shown), _) => private_keys::redact(&shown.to_string()).into(),
@@ -67,7 +73,7 @@ impl RenderedArgument {
     /// Returns true if no part of the value is known.
     fn is_wholly_unknown(&self) -> bool {
         match (&self.display_text, &self.value) {
-            (Some(shown), _) => **shown == Text::gap(Gap::Unknown),
+            (Some(shown), _) => shown.has(Gap::Unknown) && shown.literals().eq(["", ""]),
             (None, Value::Secret(hidden)) => hidden.first_unknown().is_some(),
             (None, value) => matches!(value, Value::Unknown(_)),
         }
@@ -142,6 +148,7 @@ impl RenderedArgument {
             items,
             name: self.name.clone(),
             display_value,
+            with_expressions: self.text_with_expressions().filter(|_| is_short),
             digest,
             is_unknown,
             is_wholly_unknown: self.is_wholly_unknown(),

@@ -202,9 +202,12 @@ impl DeclarationBuilder<'_> {
         declaration.resource.machine = changed_delegate(self.ctx, self.scope);
         if Kind::of(kind) == Kind::Unit && declaration.resource.machine.is_none() {
             let collector = self.ctx.run.mode.collector();
-            declaration.real_name = collector.and_then(|collector| {
+            declaration.shown_name = collector.and_then(|collector| {
                 collector.aliased_unit(self.ctx.host, &declaration.resource.name)
             });
+        }
+        if let Some(written) = name.text_with_expressions() {
+            declaration.shown_name = Some(written.trim().to_owned());
         }
         for setting in self.arguments.iter().chain(extra_settings) {
             if self.scope.hidden && !is_public_argument(self.module, &setting.name, &setting.value)
@@ -580,5 +583,14 @@ fn child_path(directory: &RenderedArgument, relative: &Path) -> RenderedArgument
         return RenderedArgument::new("name", text.into());
     }
     let value = Value::list([directory.value.clone(), relative.display().to_string().into()]);
-    RenderedArgument { name: "name".into(), value, display_text: Some(Text::literal(text).into()) }
+    let shown = match directory.display_text.as_deref() {
+        Some(shown) if shown.with_expressions().is_some() => {
+            let mut shown = shown.clone();
+            shown.push_str(if directory.text().ends_with('/') { "" } else { "/" });
+            shown.push_str(&relative.to_string_lossy());
+            shown
+        }
+        _ => Text::literal(text),
+    };
+    RenderedArgument { name: "name".into(), value, display_text: Some(shown.into()) }
 }

@@ -58,7 +58,7 @@ impl Effect {
     pub(super) fn of_difference(difference: &Difference, indexes: [&Index; 2]) -> Effect {
         let mut effect = Effect::of(&difference.declaration, indexes);
         effect.is_added_or_removed = difference.is_added_or_removed;
-        effect.has_unknown_values = difference.has_unknown_values;
+        effect.has_unknown_values |= difference.has_unknown_values;
         if difference.declaration.category == Category::Opaque {
             effect.inputs.extend(difference.change.fields.iter().map(|field| field.name.clone()));
         }
@@ -66,7 +66,7 @@ impl Effect {
     }
 
     pub(super) fn of(declaration: &Declaration, indexes: [&Index; 2]) -> Effect {
-        let Declaration { origin, resource, .. } = declaration;
+        let (origin, resource) = (&declaration.origin, declaration.shown_resource());
         let name = resource.name.lines().next().unwrap_or_default();
         let description = if declaration.category == Category::Failure {
             format!("task {}", origin.task)
@@ -90,6 +90,7 @@ impl Effect {
             missing_role: (resource.kind_name() == plan::review::MISSING_ROLE_KIND)
                 .then(|| resource.name.clone()),
             is_hidden: origin.is_hidden,
+            has_unknown_values: declaration.has_unknown_name,
             is_task_changed: indexes
                 .iter()
                 .any(|index| !index.text_hashes.contains(&origin.text_hash)),

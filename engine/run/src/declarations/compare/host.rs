@@ -142,12 +142,12 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
             continue;
         };
         difference.is_added_or_removed = false;
-        let before = Value::str(&old.resource.name);
+        let [before, after] = [&old, new].map(|it| Value::str(&it.shown_resource().name));
         if old.resource.name == new.resource.name {
             continue;
         }
         difference.change.fields.push(if old.resource.name.contains('\n') {
-            resource::planned_field("script", before, Value::str(&new.resource.name))
+            resource::planned_field("script", before, after)
         } else {
             resource::planned_field("instead of", Value::Null, before)
         });

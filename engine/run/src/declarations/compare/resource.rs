@@ -435,7 +435,7 @@ fn planned_change(
 ) -> PlannedChange {
     let (kind, name) = (
         declaration.resource.kind_name().to_owned(),
-        declaration.real_name.as_ref().unwrap_or(&declaration.resource.name).clone(),
+        declaration.shown_name.as_ref().unwrap_or(&declaration.resource.name).clone(),
     );
     PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
 }
@@ -473,7 +473,9 @@ fn attribute_field(
         Some(list) if is_long_list => {
             list.items.iter().flat_map(|item| [item.trim_end(), "\n"]).collect::<String>().into()
         }
-        Some(attribute) => Value::Str(attribute.display_value.clone()),
+        Some(attribute) => Value::Str(
+            attribute.with_expressions.as_ref().unwrap_or(&attribute.display_value).clone(),
+        ),
         None if has_lines => format!("{NOT_DECLARED}\n").into(),
         None => NOT_DECLARED.into(),
     };

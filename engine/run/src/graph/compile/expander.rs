@@ -332,7 +332,8 @@ impl<'a> PlayExpander<'a> {
         if filter_by_tags && !context.handler && !self.compiler.selection.selects(&context.tags) {
             language::locks::lock(&self.compiler.left_out).push(task.clone());
             if context.tags.iter().any(|tag| tag == "never") {
-                offline::record_unselected(&task.place);
+                let own_tag = context.tags.iter().rfind(|tag| *tag != "never");
+                offline::record_unselected(&task.place, own_tag.map_or("never", |tag| tag));
             }
             return Ok(());
         }

@@ -92,6 +92,8 @@ pub(crate) const UNKNOWN: &str = "__engine__unknown";
 /// What a partial render prints for an unknown value. It differs from the text that plans show,
 /// which a template or a variable may contain literally.
 pub(crate) const UNKNOWN_MARKER: &str = "(__engine__unknown)";
+/// In a diff, follows `UNKNOWN_MARKER`. Then come the unknown expression in hex, and `)`.
+pub(crate) const EXPRESSION_MARKER: &str = "(__engine__expression:";
 /// What a partial render prints for a secret.
 pub(crate) const SECRET_MARKER: &str = "(__engine__secret)";
 /// Ends a macro definition, whose captured variables may be unknown.

@@ -7,16 +7,35 @@
 //! loop is wrapped in a similar condition. Variables set in a skipped part are unknown from then
 //! on. A macro still runs if some of its arguments or captured variables are unknown.
 
-use super::names::UNKNOWN_MARKER;
+use super::names::{EXPRESSION_MARKER, UNKNOWN_MARKER};
 use super::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, Block, CHECK_PLACEHOLDERS, END_ASSIGNMENT,
     END_CONDITION, END_MACRO_DEFINITION, END_OUTPUT, Edit, LAST_KNOWN, Rewriter, UNKNOWN, end,
     start,
 };
 use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
+use data_encoding::HEXLOWER;
 use minijinja::machinery::Token;
 use minijinja::machinery::ast::{CallArg, Expr, ForLoop, IfCond, Stmt};
 use std::collections::BTreeSet;
+
+/// A diff cuts a longer expression.
+const MAX_EXPRESSION_CHARS: usize = 80;
+
+/// Returns what a partial render prints for an unknown expression or tag. In a diff, that includes its
+/// source, because no apply follows that would show the value.
+fn unknown_marker(open: &str, expression: &str, close: &str) -> String {
+    if !crate::confinement::is_active() {
+        return UNKNOWN_MARKER.to_owned();
+    }
+    let mut words = expression.split_whitespace().collect::<Vec<_>>().join(" ");
+    if let Some((end, _)) = words.char_indices().nth(MAX_EXPRESSION_CHARS) {
+        words.replace_range(end.., "…");
+    }
+    // Hex is literal text in a template, whatever its delimiters.
+    let encoded = HEXLOWER.encode(format!("{open} {words} {close}").as_bytes());
+    format!("{UNKNOWN_MARKER}{EXPRESSION_MARKER}{encoded})")
+}
 
 /// Methods that mutate their receiver.
 pub(super) const MUTATING_METHODS: [&str; 13] = [
@@ -182,17 +201,16 @@ impl<'s> Rewriter<'s> {
     /// if its value is unknown.
     pub(super) fn rewrite_partial(&mut self, template: &Stmt<'_>) {
         let delimiters = self.tokens.iter().filter_map(|(token, start, end)| match token {
-            Token::VariableStart => Some((*end, true)),
-            Token::VariableEnd => Some((*start, false)),
+            Token::VariableStart => Some(*end),
+            Token::VariableEnd => Some(*start),
             _ => None,
         });
-        for (at, is_opening) in delimiters.collect::<Vec<_>>() {
-            match is_opening {
-                true => {
-                    self.insert(at, 0, i64::MAX, format!("{END_OUTPUT}({BEGIN_EXPRESSION}(), "))
-                }
-                false => self.insert(at, 1, i64::MIN, ")"),
-            }
+        for pair in delimiters.collect::<Vec<_>>().chunks_exact(2) {
+            let (from, to) = (pair[0], pair[1]);
+            let marker = unknown_marker("{{", &self.source[from..to], "}}");
+            let call = format!("{END_OUTPUT}({BEGIN_EXPRESSION}() and '{marker}', ");
+            self.insert(from, 0, i64::MAX, call);
+            self.insert(to, 1, i64::MIN, ")");
         }
         self.locals = Some(LocalNames::collect(template));
     }
@@ -357,6 +375,7 @@ impl<'s> Rewriter<'s> {
     ) -> (String, String, String) {
         let (open, close) = (&self.tokens[first], &self.tokens[last]);
         let (before, after) = (&source[..open.1], &source[close.2..]);
+        let mut text = unknown_marker("{%", &source[open.2..close.1], "%}…");
         let (open, close) = (
             source[open.1..open.2].trim_end_matches(['-', '+']),
             source[close.1..close.2].trim_start_matches(['-', '+']),
@@ -366,7 +385,6 @@ impl<'s> Rewriter<'s> {
         let is_on_own_line =
             before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n')
                 && after.starts_with('\n');
-        let mut text = UNKNOWN_MARKER.to_owned();
         if is_on_own_line {
             text.push('\n');
         }

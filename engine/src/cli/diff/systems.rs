@@ -1,7 +1,8 @@
-//! The operating systems of placeholder hosts.
+//! The operating systems that a diff assumes if it has no facts.
 
-use crate::cli::diff::survey::StandaloneRole;
+use super::survey::StandaloneRole;
 use protocol::value::{Map, Value};
+use std::collections::HashMap;
 use std::path::Path;
 
 /// The name of a platform on Galaxy, and the facts of a current release.
@@ -42,7 +43,48 @@ const PLATFORMS: [Platform; 18] = [
     platform(["OpenBSD", "OpenBSD", "OpenBSD", "7.6", "release", "openbsd_pkg"]),
 ];
 
-/// The operating system of a placeholder host.
+/// Counts how often a project's files name each system or its package manager.
+#[derive(Default)]
+pub(super) struct Mentions(HashMap<&'static str, usize>);
+
+impl Mentions {
+    pub(super) fn add(&mut self, text: &str) {
+        for word in text.split(|c: char| !c.is_ascii_alphabetic()).filter(|word| word.len() > 2) {
+            let named = PLATFORMS.iter().find_map(|it| {
+                let mut names =
+                    [it.distribution, it.name, it.family, it.package_manager].into_iter();
+                names.find(|name| name.eq_ignore_ascii_case(word))
+            });
+            if let Some(name) = named.or((word == "yum").then_some("dnf")) {
+                *self.0.entry(name).or_default() += 1;
+            }
+        }
+    }
+
+    /// Returns the most mentioned platform of each mentioned family, starting with the most mentioned
+    /// family. The default is Debian.
+    pub(super) fn platforms(&self) -> Vec<String> {
+        let count = |name: &str| self.0.get(name).copied().unwrap_or_default();
+        // `os_family == "Debian"` is as common among Ubuntu's users as among Debian's.
+        let own =
+            |it: &Platform| if it.distribution == it.family { 0 } else { count(it.distribution) };
+        let mut families: Vec<(usize, &str)> = Vec::new();
+        for family in PLATFORMS.chunk_by(|a, b| a.family == b.family) {
+            let shared = count(family[0].family);
+            let named = family.iter().rev().max_by_key(|it| own(it));
+            let chosen = named.filter(|it| own(it) * 2 > shared).unwrap_or(&family[0]);
+            let total =
+                shared + count(family[0].package_manager) + family.iter().map(own).sum::<usize>();
+            families.extend((total > 0).then_some((total, chosen.name)));
+        }
+        families.sort_by_key(|(total, _)| std::cmp::Reverse(*total));
+        families.extend(families.is_empty().then_some((0, PLATFORMS[0].name)));
+        families.into_iter().map(|(_, name)| name.to_owned()).collect()
+    }
+}
+
+/// The operating system of a host whose facts are assumed.
+#[derive(Clone)]
 pub(super) struct System {
     platform: &'static Platform,
     /// Set if it is not the platform's current release.
@@ -80,8 +122,14 @@ impl System {
         systems
     }
 
+    /// Returns the current release of one of [`Mentions::platforms`].
+    pub(super) fn of_platform(name: &str) -> Option<System> {
+        let platform = PLATFORMS.iter().find(|platform| platform.name == name)?;
+        Some(System { platform, version: None, represents_family: true })
+    }
+
     /// Returns the system in a name such as `Fedora-43.yml` or `setup-Suse.yml`.
-    fn named_by(file: &Path) -> Option<System> {
+    pub(super) fn named_by(file: &Path) -> Option<System> {
         let words = |text: &str| format!("-{}-", text.to_lowercase().replace([' ', '_'], "-"));
         let stem = words(file.file_stem()?.to_str()?);
         let names = PLATFORMS.iter().map(|it| (it, it.distribution));
@@ -107,6 +155,18 @@ impl System {
         if self.represents_family { self.platform.family.to_owned() } else { self.host_name() }
     }
 
+    /// Returns a name such as `Debian 12`.
+    pub(super) fn release_name(&self) -> String {
+        let Platform { distribution, version, .. } = *self.platform;
+        let current = match distribution {
+            "Ubuntu" => version,
+            _ => version.split('.').next().filter(|major| *major != "NA").unwrap_or_default(),
+        };
+        format!("{distribution} {}", self.version.as_deref().unwrap_or(current))
+            .trim_end()
+            .to_owned()
+    }
+
     pub(super) fn facts(&self) -> Map {
         let platform = self.platform;
         let version = self.version.as_deref().unwrap_or(platform.version);
@@ -115,6 +175,7 @@ impl System {
             "Alpine" | "Gentoo" => ("Linux", "openrc"),
             _ => ("Linux", "systemd"),
         };
+        let architecture = if kernel == "Linux" { "x86_64" } else { "amd64" };
         let mut facts = vec![
             ("os_family", platform.family),
             ("distribution", platform.distribution),
@@ -122,7 +183,8 @@ impl System {
             ("distribution_major_version", version.split('.').next().unwrap_or_default()),
             ("service_mgr", service_manager),
             ("system", kernel),
-            ("architecture", if kernel == "Linux" { "x86_64" } else { "amd64" }),
+            ("architecture", architecture),
+            ("machine", architecture),
         ];
         // For another release, these stay unknown.
         if self.version.is_none() {

@@ -1,0 +1,164 @@
+//! Adds the results of an assumption to a report.
+
+use crate::cli::diff::outcome::Outcome;
+use plan::annotations::Annotations;
+use plan::event::{Changed, Status};
+use plan::review::{ChangedFile, FileStatus, RemovedCommand};
+use plan::{Plan, PlannedPlay, PlannedResult, UndeclaredResources};
+use serde_json::json;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::Path;
+
+/// What an evaluation under an assumption has found, and the report did not have.
+pub(in crate::cli::diff) struct Assumed {
+    /// A phrase such as `on a typical Debian 12 host`.
+    label: String,
+    plays: Vec<PlannedPlay>,
+    left: Vec<UndeclaredResources>,
+    removed_commands: Vec<RemovedCommand>,
+    failures: BTreeSet<String>,
+    /// The changed files that have effects under the assumption.
+    files: Vec<ChangedFile>,
+    placeholders: Vec<String>,
+}
+
+impl Assumed {
+    pub(super) fn new(label: String, found: Outcome, report: &Outcome) -> Assumed {
+        let earlier = report.assumed.iter().flat_map(|assumed| &assumed.plays);
+        let (mut shown, mut certain, mut places) = (HashSet::new(), HashSet::new(), HashSet::new());
+        for task in report.comparison.plan.plays.iter().chain(earlier).flat_map(|play| &play.tasks)
+        {
+            places.insert(&task.place);
+            for (host, row) in &task.hosts {
+                shown.extend(
+                    row.changes.iter().map(|change| json!([task.place, host, change]).to_string()),
+                );
+                certain.extend((!row.is_unknown()).then_some((task.place.clone(), host.clone())));
+            }
+        }
+        let is_made_up = |host: &String| {
+            found.project.placeholders.contains(host) && !report.project.placeholders.contains(host)
+        };
+        let (mut plan, mut failures) = (found.comparison.plan, BTreeSet::new());
+        for play in &mut plan.plays {
+            for task in &mut play.tasks {
+                task.hosts.retain(|host, row| {
+                    if certain.contains(&(task.place.clone(), host.clone()))
+                        || is_made_up(host) && places.contains(&task.place)
+                    {
+                        return false;
+                    }
+                    if row.failed {
+                        let reason = row.reason.iter().flat_map(|text| text.lines()).next();
+                        let reason = reason.unwrap_or_default();
+                        failures.insert(format!(
+                            "{label}, the task at `{}` fails: {reason}",
+                            task.place
+                        ));
+                    }
+                    (row.status, row.changed) = (Status::Unknown, Changed::Unknown);
+                    row.reason = Some(label.clone());
+                    let mut changes = row.changes.iter();
+                    changes.any(|change| {
+                        !shown.contains(&json!([task.place, host, change]).to_string())
+                    })
+                });
+            }
+            play.tasks.retain(|task| !task.hosts.is_empty());
+        }
+        plan.plays.retain(|play| !play.tasks.is_empty());
+
+        let listed =
+            report.comparison.plan.left.iter().chain(report.assumed.iter().flat_map(|it| &it.left));
+        let listed: HashSet<&String> = listed.flat_map(|left| &left.resources).collect();
+        for left in &mut plan.left {
+            left.resources.retain(|resource| !listed.contains(resource));
+        }
+        plan.left.retain(|left| !left.resources.is_empty());
+        let (mut files, mut removed_commands) = (found.review.files, found.review.removed_commands);
+        let listed = || {
+            report
+                .assumed
+                .iter()
+                .flat_map(|it| &it.removed_commands)
+                .chain(&report.review.removed_commands)
+        };
+        removed_commands.retain(|new| listed().all(|old| old.description != new.description));
+        files.retain(|file| file.status == FileStatus::HasEffects);
+        Assumed {
+            label,
+            plays: plan.plays,
+            left: plan.left,
+            removed_commands,
+            failures,
+            files,
+            placeholders: found
+                .project
+                .placeholders
+                .iter()
+                .filter(|it| is_made_up(it))
+                .cloned()
+                .collect(),
+        }
+    }
+
+    pub(super) fn has_findings(&self) -> bool {
+        !(self.plays.is_empty()
+            && self.left.is_empty()
+            && self.removed_commands.is_empty()
+            && self.failures.is_empty())
+    }
+
+    /// Returns true if the assumption has revealed effects of this changed file.
+    pub(super) fn explains(&self, path: &Path) -> bool {
+        self.has_findings() && self.files.iter().any(|file| Path::new(&file.path) == path)
+    }
+
+    pub(in crate::cli::diff) fn add_to(mut self, plan: &mut Plan, annotations: &mut Annotations) {
+        self.remove_explained_results(plan, annotations);
+        for play in self.plays {
+            annotations.assumptions.insert(plan.plays.len(), self.label.clone());
+            plan.plays.push(play);
+        }
+        let add_label = |text: &mut String| {
+            let end = text.find('\n').unwrap_or(text.len());
+            text.insert_str(end, &format!(" ({})", self.label.replace('`', "")));
+        };
+        self.left.iter_mut().flat_map(|left| &mut left.resources).for_each(add_label);
+        self.removed_commands.iter_mut().map(|it| &mut it.description).for_each(add_label);
+        plan.left.append(&mut self.left);
+        plan.warnings.extend(self.failures);
+        annotations.placeholder_hosts.append(&mut self.placeholders);
+        let Some(review) = &mut annotations.review else { return };
+        review.removed_commands.append(&mut self.removed_commands);
+        // Such a file keeps its reason, so it is listed as one that may have more effects.
+        for file in review.files.iter_mut().filter(|file| file.status == FileStatus::NotEvaluated) {
+            if let Some(found) = self.files.iter().find(|found| found.path == file.path) {
+                (file.status, file.effects) = (found.status, found.effects.clone());
+            }
+        }
+    }
+
+    /// Removes the unknown results that the assumed ones repeat with more detail.
+    fn remove_explained_results(&self, plan: &mut Plan, annotations: &Annotations) {
+        let mut assumed: HashMap<(&str, &str), Vec<&PlannedResult>> = HashMap::new();
+        for task in self.plays.iter().flat_map(|play| &play.tasks) {
+            for (host, row) in &task.hosts {
+                assumed.entry((&task.place, host)).or_default().push(row);
+            }
+        }
+        let own_plays = annotations.assumptions.keys().next().copied().unwrap_or(plan.plays.len());
+        for play in &mut plan.plays[..own_plays] {
+            for task in &mut play.tasks {
+                task.hosts.retain(|host, row| {
+                    let Some(rows) = assumed.get(&(&task.place, host)) else { return true };
+                    let is_removal = |row: &PlannedResult| {
+                        row.changes.iter().any(|it| it.destruction().is_some())
+                    };
+                    is_removal(row) && !rows.iter().any(|row| is_removal(row))
+                });
+            }
+            play.tasks.retain(|task| !task.hosts.is_empty());
+        }
+    }
+}
