@@ -102,6 +102,8 @@ jobs:
     timeout-minutes: 30
     permissions:
       contents: write
+      id-token: write
+      attestations: write
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -118,6 +120,10 @@ jobs:
           rm -f packages/*-apple-darwin.* packages/*-macosx_* packages/engine.rb
           sed -i -E '/-apple-darwin\.|-macosx_| engine\.rb$/d' packages/SHA256SUMS
           printf '\n**This release has no macOS packages and no Homebrew formula: the installation test failed on macOS.**\n' >>notes.md
+      - name: Attest that this workflow built the packages
+        uses: actions/attest@1e69f48acb82d1966a394da916b4c1698aa569d6 # v4.2.2
+        with:
+          subject-path: packages/*
       - env:
           GH_TOKEN: ${{ github.token }}
           FAILED: ${{ needs.build.outputs.failed }}
