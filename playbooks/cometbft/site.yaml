@@ -16,7 +16,7 @@
     - name: Install the release
       binary: {name: cometbft, url: "{{ cometbft_url }}", checksum: "{{ cometbft_checksum }}"}
     - name: Generate the keys
-      command: {cmd: "cometbft init --home {{ home }}", creates: "{{ home }}/config/genesis.json"}
+      command: {cmd: "/usr/local/bin/cometbft init --home {{ home }}", creates: "{{ home }}/config/genesis.json"}
       become_user: cometbft
     - name: Restore a validator's key
       copy: {dest: "{{ home }}/config/priv_validator_key.json", content: "{{ cometbft_restored_key }}", owner: cometbft, mode: "0600"}
@@ -25,7 +25,7 @@
     - name: Agree on the genesis
       genesis: {path: "{{ home }}/config/genesis.json", founders: cometbft, key: pub_key.value, set: {chain_id: "{{ cometbft_chain }}"}}
     - name: Read the node's ID
-      command: cometbft show-node-id --home {{ home }}
+      command: /usr/local/bin/cometbft show-node-id --home {{ home }}
       register: node_id
       changed_when: false
       check_mode: false

@@ -45,8 +45,14 @@ impl Network {
     /// Saves a plan and applies it. Returns the plan.
     #[track_caller]
     fn deploy(&self, code: i32) -> Run {
+        self.run_as_saved("plan", code)
+    }
+
+    /// Saves the plan of `command` and applies it. Returns the plan.
+    #[track_caller]
+    fn run_as_saved(&self, command: &str, code: i32) -> Run {
         let plan =
-            self.0.engine(&["plan", "--out", "plan.json"], "site.yaml", &[]).expect_exit(code);
+            self.0.engine(&[command, "--out", "plan.json"], "site.yaml", &[]).expect_exit(code);
         let checkout = &self.0.checkout;
         Program::engine(["apply", "--yes", "plan.json"], &checkout.home(), &checkout.root())
             .run()
@@ -126,7 +132,7 @@ fn the_example_survives_a_chains_life() {
 
     network.write_inventory(5, 4, &restored);
     network.deploy(0);
-    network.0.engine(&["undo", "--yes"], "site.yaml", &[]).expect_exit(0);
+    network.run_as_saved("undo", 0);
     network.expect_blocks("undo", &ALL, 3, &genesis);
 
     // systemd takes a process that hangs for running.
