@@ -108,6 +108,8 @@ impl Workspace<'_> {
             .current_dir(directory)
             .env_clear()
             .envs(self.environment.iter().cloned())
+            // Paths in `ansible.cfg` may refer to it.
+            .env("PWD", directory)
             .stdin(Stdio::piped())
             .stdout(declarations.try_clone()?)
             .stderr(Stdio::piped())

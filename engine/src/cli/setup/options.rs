@@ -237,7 +237,7 @@ pub(crate) struct ConnectionOptions {
     #[arg(long)]
     pub(crate) lockstep: bool,
     /// Print more detail: -v lists every task and its changes, -vv adds return values
-    #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count)]
+    #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count, help_heading = None)]
     pub(crate) verbose: u8,
 }
 

@@ -127,3 +127,39 @@ fn broken_jinja_is_a_mistake_even_for_a_missing_role() {
         assert!(report.contains(&format!("New mistakes:\n  {file}:{line}: ")), "{report}");
     }
 }
+
+#[test]
+fn an_error_in_a_loop_is_not_blamed_on_an_unreadable_source() {
+    let task = " [command: 'renew {% for site in sites %}{% for it in site.names %}{{ it }}{% endfor %}{% endfor %}']";
+    let project = repository(&[
+        ("site.yaml", &playbook(task)),
+        ("vars_plugins/secrets.py", ""),
+        ("group_vars/db.yaml", "sites: [{names: [a]}]"),
+    ]);
+    edit(&project, "group_vars/db.yaml", "}]", "}, {}]");
+    let report = project.run(3, "diff");
+    assert!(report.contains("has no attribute `names`"), "{report}");
+}
+
+#[test]
+fn a_task_in_check_mode_changes_nothing() {
+    let tasks = " [{service: {name: shop, state: started}, check_mode: true, register: probe}]";
+    let project = repository(&[("site.yaml", &playbook(" [ping:]"))]);
+    project.write("site.yaml", playbook(tasks));
+    assert!(!project.run(0, "diff").contains("shop.service"));
+    commit(&project);
+    edit(&project, "site.yaml", "check_mode: true", "check_mode: false");
+    assert!(visible(&project).contains("**start** unit `shop.service`"));
+}
+
+#[test]
+fn a_roles_path_may_name_the_working_directory() {
+    let project = repository(&[
+        ("ansible.cfg", "[defaults]\nroles_path = $PWD/vendor\n"),
+        ("site.yaml", "- {hosts: db, roles: [ntp]}"),
+        ("vendor/ntp/tasks/main.yml", "- package: {name: '{{ daemon }}'}"),
+        ("group_vars/db.yaml", "daemon: ntpd"),
+    ]);
+    edit(&project, "group_vars/db.yaml", "ntpd", "chrony");
+    assert!(visible(&project).contains("**create** package `chrony`"));
+}

@@ -251,8 +251,10 @@ impl Frame {
             }
             None => {
                 let Some(binding) = cache::lookup(&self.scope, self.is_host(), name) else {
-                    let is_variable =
-                        !rewrite::is_internal_name(name) && !FUNCTIONS.contains(&name);
+                    // MiniJinja looks up `loop` when it describes an error in a loop's header.
+                    let is_variable = !rewrite::is_internal_name(name)
+                        && !FUNCTIONS.contains(&name)
+                        && name != "loop";
                     if let Some(reason) = self.scope.open(name).filter(|_| is_variable) {
                         // The cache tracks such variables only in `hostvars`.
                         if !self.is_host() {

@@ -78,7 +78,9 @@ pub(super) fn declare(
         task.declare_request(&args);
         return task.declarations;
     }
-    if reports_facts(module) || modules::registry::is_read_only(module) {
+    let only_checks = ctx.inherited.innermost_keyword("check_mode").is_some()
+        && ctx.bool_keyword_in(scope, "check_mode").unwrap_or(false);
+    if only_checks || reports_facts(module) || modules::registry::is_read_only(module) {
         task.declare_query();
         return task.declarations;
     }
@@ -147,11 +149,6 @@ impl DeclarationBuilder<'_> {
             _ => None,
         };
         self.arguments.extend(user.map(|user| RenderedArgument::new(BECOME_USER, user)));
-        if ctx.inherited.innermost_keyword("check_mode").is_some()
-            && ctx.bool_keyword_in(self.scope, "check_mode").unwrap_or(false)
-        {
-            self.arguments.push(RenderedArgument::new("check_mode", "true".into()));
-        }
         if traits(self.module).only_touches_files || self.module == "template" {
             return;
         }
@@ -187,7 +184,8 @@ impl DeclarationBuilder<'_> {
         declaration.action = action;
         let identity = name.digest(&mut declaration);
         declaration.has_unknown_name = name.value.first_unknown().is_some();
-        if declaration.has_unknown_name {
+        // An error is no less certain for having left the name unknown.
+        if declaration.has_unknown_name && self.error.is_none() {
             let causes = describe_unknown_inputs(declaration.unknown_inputs.iter());
             declaration.unknown_reason =
                 Some(format!("acts on something that depends on {causes}"));

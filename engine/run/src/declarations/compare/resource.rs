@@ -59,7 +59,7 @@ impl Difference {
         if declaration.1.resource.kind() == Kind::Unit
             && change.fields.iter().any(|field| field.name == "state")
         {
-            change.fields.retain(|field| field.name == "state" || field.name == "check_mode");
+            change.fields.retain(|field| field.name == "state");
         } else if change.action == Action::Create {
             change.action = Action::Update;
             change.fields.clear();

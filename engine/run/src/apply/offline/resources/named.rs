@@ -15,7 +15,7 @@ use protocol::value::Value;
 /// The name of a part may be a whole line, or the data of a key.
 const MAX_PART_NAME_CHARS: usize = 80;
 /// The attributes that come from keywords, and so concern every resource of a task.
-const KEYWORD_ATTRIBUTES: [&str; 3] = [BECOME_USER, "check_mode", "environment"];
+const KEYWORD_ATTRIBUTES: [&str; 2] = [BECOME_USER, "environment"];
 
 impl DeclarationBuilder<'_> {
     /// Returns the resources that the module finds in the task's arguments.
