@@ -28,10 +28,17 @@
   register: ethereum_package_lists
   when: ansible_facts.pkg_mgr == 'apt'
 
+- name: List the installed packages
+  package_facts:
+  when: ethereum_package_lists.matched | default(1) == 0
+
+# A host that has everything may have no access to a mirror.
 - name: Fetch the package lists
   apt:
     update_cache: true
-  when: ethereum_package_lists.matched | default(1) == 0
+  when:
+    - ethereum_package_lists.matched | default(1) == 0
+    - ([ethereum_nodejs, 'tar'] | select | reject('in', ansible_facts.packages) | list | length) > 0
 
 - name: Install Node.js
   package:
