@@ -19,6 +19,9 @@ use std::path::{Path, PathBuf};
 
 /// Each system costs another evaluation. This limits those that no changed file is named after.
 const MAX_GUESSED_SYSTEMS: usize = 2;
+/// An assumption is not tried if it needs more evaluations, each of one playbook with one inventory. It
+/// would multiply the time of a diff that is slow already.
+const MAX_EVALUATIONS: usize = 25;
 /// The host that an unreadable inventory has outside its groups.
 const UNGROUPED_PLACEHOLDER: &str = "unknown-host";
 
@@ -130,18 +133,22 @@ impl<F: Fn(&mut Workspace<'_>, &mut Survey) -> Evaluated> Fallback<'_, '_, F> {
             project.groups.get(*group).is_none_or(Vec::is_empty)
                 && !project.protections.contains_key(*group)
         };
-        let is_needed = |group: &&String| {
-            let words = notes()
-                .flat_map(|note| &note.patterns)
-                .flat_map(|it| it.split([',', ':', '&', ' ']));
-            words.chain(notes().filter_map(|note| note.owner.as_deref())).any(|word| word == *group)
+        let is_group = |word: &&str| {
+            !matches!(*word, "" | "all" | "localhost" | "ungrouped")
+                && word.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-'))
+                && !project.hosts.iter().flatten().any(|host| host == word)
         };
+        let patterns = notes().flat_map(|note| &note.patterns).filter(|it| !it.contains("{{"));
+        let words = patterns.flat_map(|pattern| pattern.split([',', ':', '&', ' ']));
+        let mut groups: BTreeSet<String> = words.filter(is_group).map(str::to_owned).collect();
         let is_only_inventory = project.hosts.iter().flatten().all(|host| host == "localhost")
             && project.placeholders.is_empty();
-        let groups = request.group_names.iter().filter(is_empty);
+        let is_owner = |group: &&String| notes().any(|note| note.owner.as_ref() == Some(*group));
+        let others = request.group_names.iter().filter(|it| is_only_inventory || is_owner(it));
+        groups.extend(others.cloned());
         let variables = notes().flat_map(|note| &note.pattern_variables);
         let hosts = MadeUpHosts {
-            groups: groups.filter(|it| is_only_inventory || is_needed(it)).cloned().collect(),
+            groups: groups.iter().filter(is_empty).cloned().collect(),
             variables: variables.filter(|_| request.extra_vars.is_empty()).cloned().collect(),
             is_only_inventory,
         };
@@ -184,7 +191,8 @@ impl<F: Fn(&mut Workspace<'_>, &mut Survey) -> Evaluated> Fallback<'_, '_, F> {
     /// Evaluates the playbooks that may use the unexplained files. If that fails, the report stays as it is.
     fn try_assumption(&mut self, assumption: &Assumption) {
         let scopes = self.scopes(assumption);
-        if self.gaps.is_empty() || scopes.is_empty() {
+        let count = scopes.iter().map(|it| it.targets.as_ref().map_or(1, Vec::len)).sum();
+        if self.gaps.is_empty() || !(1..=MAX_EVALUATIONS).contains(&count) {
             return;
         }
         let label = assumption.label();

@@ -61,7 +61,11 @@ fn tasks_that_run_on_request_are_evaluated_but_not_judged() {
 
 #[test]
 fn plays_without_hosts_get_a_placeholder() {
-    for (pattern, label) in [("cache", " host:"), ("'{{ target }}'", "with `-e target=HOST`:")] {
+    for (pattern, label) in [
+        ("cache", " host:"),
+        ("\n    - cache", " host:"),
+        ("'{{ target }}'", "with `-e target=HOST`:"),
+    ] {
         let site = format!("- hosts: {pattern}\n  tasks: [package: {{name: redis}}]");
         let project = repository(&[("site.yaml", &site)]);
         edit(&project, "site.yaml", "redis", "valkey");
@@ -162,4 +166,14 @@ fn a_roles_path_may_name_the_working_directory() {
     ]);
     edit(&project, "group_vars/db.yaml", "ntpd", "chrony");
     assert!(visible(&project).contains("**create** package `chrony`"));
+}
+
+#[test]
+fn another_syntax_error_is_a_new_mistake() {
+    let site = playbook(" [template: {src: motd.j2, dest: /etc/motd}]");
+    let project = repository(&[("site.yaml", &site), ("motd.j2", "a\n{% names | join %}")]);
+    edit(&project, "motd.j2", "a\n", "b\n");
+    project.run(0, "diff");
+    edit(&project, "motd.j2", " | join", "");
+    assert!(project.run(3, "diff").contains("New mistakes:\n  motd.j2:2: "));
 }

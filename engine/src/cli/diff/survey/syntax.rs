@@ -8,9 +8,14 @@ use language::yaml::Node;
 use plan::review::Problem;
 use std::path::Path;
 
-/// Returns the first syntax error in a template or YAML file, unless the base revision has one too.
+/// Returns the first syntax error in a template or YAML file, unless the base revision has the same.
 pub(super) fn new_error([base, head]: &[Revision; 2], path: &Path) -> Option<Problem> {
-    let error = find(head, path).filter(|_| find(base, path).is_none())?;
+    let new = first_error(head, path)?;
+    first_error(base, path).is_none_or(|old| old.source_line != new.source_line).then_some(new)
+}
+
+fn first_error(revision: &Revision, path: &Path) -> Option<Problem> {
+    let error = find(revision, path)?;
     let place = error.place.as_ref()?;
     Some(Problem {
         summary: error.summary.clone(),
