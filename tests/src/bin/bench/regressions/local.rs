@@ -76,6 +76,7 @@ impl Meter {
 
 pub(super) fn measure(meter: Meter) -> Result<Costs, Failure> {
     let (mut costs, unit) = (Costs::new(), meter.unit());
+    ["engine", "engine-agent"].into_iter().try_for_each(evict_from_page_cache)?;
     for workload in &WORKLOADS {
         let (project, host) = (tempfile::tempdir()?, tempfile::tempdir()?);
         let (project, host) = (project.path(), host.path());
@@ -94,6 +95,14 @@ pub(super) fn measure(meter: Meter) -> Result<Costs, Failure> {
     let name = format!("{} hosts, plan: {CONTROLLER}, {unit}", meter.fleet_size());
     costs.insert(name, plan_for_fleet(meter)?);
     Ok(costs.into_iter().map(|(name, cost)| (name, (cost * 10.0).round() / 10.0)).collect())
+}
+
+/// The page cache holds a file that was just written in large blocks, and maps each as a whole. That
+/// would add a third to the program's resident memory.
+fn evict_from_page_cache(program: &str) -> io::Result<()> {
+    let file = fs::File::open(binary_path(program))?;
+    file.sync_all()?;
+    Ok(rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?)
 }
 
 fn plan_for_fleet(meter: Meter) -> Result<f64, Failure> {
