@@ -28,7 +28,7 @@ from sequences import FAMILIES, LIBRARY_MODULE, SCRIPTS, Sequence, generate
 EXIT_PENDING, EXIT_FAILED, EXIT_STALE = 2, 3, 5
 APPLIES = "apply as planned"
 FAILS = "fail with and without a plan"
-STOPS = "stop before an unreviewed removal, because `changed_when: false` hid its target"
+STOPS = "stop before an unreviewed change, as an exception of guarantee 3 allows"
 TEST_HOST_DIR = "/srv/guarantees"
 TEST_HOST_TIMEOUT_SECONDS = 24 * 3600
 
@@ -114,7 +114,8 @@ def check_reviewed(plan: str, applied: str, before: dict[str, str], after: dict[
     """Check that the plan shows each command and each removal. The apply must report a handler that the plan lacks."""
     commands = {line for name, content in after.items() if name.endswith("/log") for line in content.splitlines()[1:]}
     for command in commands:
-        if f"../../{command}" not in plan + (applied if command == "restart" else ""):
+        shown = plan + (applied if command == "restart" else "")
+        if f"../../{command}" not in shown and f"echo {command} >>log" not in shown:
             raise Violation(2, "an unreviewed command ran", command)
     for removed in map(Path, before.keys() - after.keys()):
         if removed.name not in plan and f"/{removed.parent.name}" not in plan and "(known after apply)" not in plan:
@@ -138,9 +139,10 @@ def check(site: Site, sequence: Sequence) -> str:
     apply_code, applied = site.run("apply", "plan.json")
     after = site.observe(sequence)
     # Guarantee 2 takes precedence over guarantee 3.
-    if apply_code == EXIT_STALE and sequence.hides_a_removal_target() and "build.tmp: expected no change, found to remove" in applied:
-        if not any(name.endswith("/build.tmp") for name in after):
+    if apply_code == EXIT_STALE and any(message in applied for message in sequence.documented_refusals()):
+        if "build.tmp: expected" in applied and not any(name.endswith("/build.tmp") for name in after):
             raise Violation(2, "a refused removal was made", plan + applied)
+        check_reviewed(plan, applied, before, after)
         return STOPS
     if apply_code != direct_code:
         raise Violation(3, f"the saved plan exits with {apply_code}, and a direct apply with {direct_code}", plan + applied)

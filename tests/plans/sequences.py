@@ -295,10 +295,18 @@ class Sequence:
     def hides_a_change(self) -> bool:
         return any(name == "quiet_build" for name, _ in self.steps)
 
-    def hides_a_removal_target(self) -> bool:
-        """Return whether the sequence removes what it finds after a command that wrongly declares that it changes nothing."""
+    def documented_refusals(self) -> list[str]:
+        """Return parts of the messages with which the apply may stop, by the exceptions of guarantee 3."""
         names = [name for name, _ in self.steps]
-        return self.hides_a_change() and "clean_found" in names[names.index("quiet_build") :]
+        refusals = [
+            # The first step wrongly declares that it changes nothing.
+            ("quiet_build", "clean_found", "build.tmp: expected no change, found to remove"),
+            ("quiet_build", "install", "live: content (new value): changed since the plan was made"),
+            # The first step removes the path that guards the second.
+            ("delete", "create_once", "echo first >conf': expected no change, found to run"),
+            ("move", "create_once", "echo first >conf': expected no change, found to run"),
+        ]
+        return [message for first, second, message in refusals if first in names and second in names[names.index(first) :]]
 
     def playbook(self) -> list[Task]:
         tasks = [task for name, variation in self.steps for task in vary(FAMILIES[self.family].steps[name], variation)]
