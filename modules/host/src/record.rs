@@ -208,31 +208,6 @@ impl Host {
         }
     }
 
-    /// In an apply, notes which version of a program is at `path` now, so that an undo can name it.
-    #[doc(hidden)]
-    pub fn note_version(
-        &mut self,
-        path: &std::path::Path,
-        version: &str,
-    ) -> Result<(), protocol::outcome::ModuleError> {
-        if self.is_live()
-            && !self.secret
-            && let Some(hash) = crate::records::ledger::undo::content_identity(self, path)?
-        {
-            crate::unstable::write_note(self, &version_subject(&hash), Some(version.to_owned()));
-        }
-        Ok(())
-    }
-
-    /// Shows the versions of a restored program, if the content that it returns to has a noted one.
-    pub(crate) fn show_noted_versions(&mut self, current_hash: Option<&str>, restored_hash: &str) {
-        let mut version = |hash: &str| crate::unstable::read_note(self, &version_subject(hash));
-        if let Some(after) = version(restored_hash) {
-            let before = current_hash.and_then(version);
-            self.show_versions(before, &after);
-        }
-    }
-
     /// Returns the changes recorded so far.
     pub fn changes(&self) -> &[Change] {
         &self.changes.pending
@@ -422,8 +397,4 @@ pub(crate) fn with_content_placeholder(change: &Change, placeholder: &str) -> Ch
         field.after = protocol::value::Value::str(placeholder);
     }
     change
-}
-
-fn version_subject(content_hash: &str) -> String {
-    format!("version of the program {content_hash}")
 }
