@@ -290,6 +290,18 @@ fn parent_directories_that_an_installer_may_not_create_are_listed() {
 }
 
 #[test]
+fn a_copy_of_a_file_that_a_command_edits_has_unknown_content() {
+    let project = Project::with_tasks(
+        "
+    - command: sed -i s/stock/patched/ conf
+    - copy: {src: conf, dest: conf.old, remote_src: true}",
+    );
+    project.write("conf", "stock\n");
+    plan_and_apply(&project);
+    assert_eq!(project.lines("conf.old"), ["patched"]);
+}
+
+#[test]
 fn a_nested_include_is_found_beside_the_template_of_the_task() {
     let project = Project::with_tasks("\n    - template: {src: nginx/site.j2, dest: out}");
     project.write("templates/nginx/site.j2", "{% include 'inc/http.j2' %}");

@@ -54,9 +54,14 @@ impl Files<'_> {
             return Ok(());
         }
         let resolved = self.resolve(path, true)?;
-        self.require_unaffected(Read::Content(&resolved), || {
-            format!("the content of {} depends on", path.display())
-        })
+        let reason = || format!("the content of {} depends on", path.display());
+        // Under an assumption, a read would return only the known part of such a file.
+        if let Some(cause) = self.host.overlay.unknown_content.get(&resolved)
+            && !self.host.live
+        {
+            return Err(ModuleError::Unknown(format!("{} {cause}", reason())));
+        }
+        self.require_unaffected(Read::Content(&resolved), reason)
     }
 
     /// Checks that a missing path will still be missing.
