@@ -100,3 +100,16 @@ fn a_first_merge_needs_every_founder_with_its_own_key() {
         assert!(!project.path("a.json.agreed").exists());
     }
 }
+
+#[test]
+fn holders_of_different_chains_are_an_error() {
+    let project = Project::new(&[("site.yaml", SITE)]);
+    for host in ["a", "b"] {
+        set_hosts(&project, &[host]);
+        deploy(&project, "");
+    }
+    set_hosts(&project, &["a", "b"]);
+    let output = project.run(3, "apply --yes -i hosts");
+    assert!(output.contains("this node") && output.contains("another node"), "{output}");
+    assert_eq!(["a", "b"].map(|host| validators(&project, host)), ["a", "b"]);
+}

@@ -49,8 +49,9 @@ pub(crate) async fn genesis(
     }
     let mut unknown = None;
     if !replaces(&args) {
-        let others = founders.iter().chain(&ctx.batch.instance.batch).map(String::as_str);
-        for host in IndexSet::<&str>::from_iter(std::iter::once(ctx.host).chain(others)) {
+        // Every host of a wave asks in the same order, so each compares its genesis with the same one.
+        let wave = ctx.batch.instance.batch.iter().map(String::as_str).chain([ctx.host]);
+        for host in IndexSet::<&str>::from_iter(wave.chain(founders.iter().map(String::as_str))) {
             match ask(ctx, scope, host, "agreed").await? {
                 Answer::Text(text) => {
                     args.insert("_agreed".into(), text.into());

@@ -35,10 +35,13 @@ pub(super) fn answer(args: &Args, host: &mut Host, survey: Survey) -> Result<Out
 
 /// Decides between the agreed genesis and a merge of the founders' `parts`.
 pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Source, ModuleError> {
-    if !args.replace
-        && let Some(text) = held_text(args, host)?.or_else(|| args.agreed.clone())
-    {
-        return agreement::agree(args, vec![("a node".to_owned(), text)]);
+    if !args.replace {
+        let texts = [("this node", held_text(args, host)?), ("another node", args.agreed.clone())];
+        let holders = texts.into_iter().filter_map(|(node, text)| Some((node.to_owned(), text?)));
+        let holders: Vec<_> = holders.collect();
+        if !holders.is_empty() {
+            return agreement::agree(args, holders);
+        }
     }
     if parts.is_empty() {
         return Err(ModuleError::failed(
