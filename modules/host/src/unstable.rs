@@ -49,6 +49,7 @@ pub use crate::records::ledger::undo::capture::{
 pub use crate::records::ledger::undo::holds::{Assessment, Holds};
 pub use crate::records::ledger::undo::messages::{StepContext, encode_undo_recording};
 pub use crate::records::ledger::undo::rollout::{Rollout, ServiceHealth, ServiceId, Wave};
+pub use crate::records::ledger::undo::versions::note_version;
 pub use crate::services::systemd::inputs::UnitInputs;
 pub use crate::services::systemd::readiness::{Probe, Readiness};
 pub use crate::state_files::failed_attempts::{Attempt, AttemptKey};

@@ -11,6 +11,7 @@ use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::Mode;
 use host::files::content::large_content::LargeContent;
+use host::unstable::note_version;
 use new_program::NewProgram;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -159,11 +160,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     program.spare_link_target(host)?;
     program.check(host, version.as_ref(), installed)?;
     if let Some(version) = &previous_version {
-        host.note_version(&path, version)?;
+        note_version(host, &path, version)?;
     }
     let backup_path = program.install(host)?;
     if let Some(version) = &args.version {
-        host.note_version(&path, version)?;
+        note_version(host, &path, version)?;
         host.show_versions(previous_version, version);
     }
     provenance::write_version(args, host, &path, false)?;

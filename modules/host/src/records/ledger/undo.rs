@@ -22,6 +22,7 @@ mod retention;
 pub(crate) mod rollout;
 mod secrecy;
 mod store;
+pub(crate) mod versions;
 mod xattr_fields;
 
 pub(super) use creations::{Creation, unfinished_creations};
@@ -29,6 +30,5 @@ pub use messages::{
     LedgerRun, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits, UndoRecording,
     UndoStep,
 };
-pub(crate) use observe::content_identity;
 pub(super) use restore::PreparedUndoStep;
 pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};

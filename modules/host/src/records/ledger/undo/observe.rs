@@ -90,7 +90,7 @@ pub(super) fn observe(
 }
 
 /// Returns what identifies the content of a file in undo data, or `None` if there is no such file.
-pub(crate) fn content_identity(
+pub(super) fn content_identity(
     host: &mut Host,
     path: &Path,
 ) -> Result<Option<String>, ModuleError> {

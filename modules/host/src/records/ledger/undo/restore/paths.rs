@@ -9,6 +9,7 @@ use crate::records::ledger::storage;
 use crate::records::ledger::undo::history::{ResourceHistory, RestoreTarget};
 use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, State, field};
 use crate::records::ledger::undo::resource::Resource;
+use crate::records::ledger::undo::versions::show_noted_versions;
 use crate::records::ledger::undo::xattr_fields;
 use crate::state_files::leftovers;
 use protocol::arguments::FromValue;
@@ -290,7 +291,7 @@ impl<'a> Restorer<'a> {
         let is_program = matches!(desired.mode, Some(Mode::Bits(mode)) if mode & 0o111 != 0);
         if is_program && matches!(desired.entry, Some(Entry::File(_))) {
             let current_hash = current.as_ref().map(|state| field(state, CONTENT_FIELD));
-            self.host.show_noted_versions(current_hash, field(wanted, CONTENT_FIELD));
+            show_noted_versions(self.host, current_hash, field(wanted, CONTENT_FIELD));
         }
         require_fully_restored(&target)
     }
