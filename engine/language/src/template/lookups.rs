@@ -278,7 +278,9 @@ fn with_changed_variables(name: &str, frame: &Frame, reason: String) -> String {
     if definitions.is_empty() || matches!(find(name), Ok(Implementation::BuiltIn(_))) {
         return reason;
     }
-    Cause::new(CauseKind::Lookup, name).record_with((reason + &definitions).as_bytes()).label()
+    let cause = Cause::new(CauseKind::Lookup, name);
+    let identity = cause.record_with((reason + &definitions).as_bytes());
+    identity.described_as(&format!("{cause} and a variable that it may read")).label()
 }
 
 /// Guesses from a module's name which role subdirectory holds its files: `templates`, `vars` or

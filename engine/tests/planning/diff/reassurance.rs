@@ -27,7 +27,7 @@ fn a_role_that_no_host_runs_is_evaluated_under_an_assumption() {
     ]);
     edit(&project, "roles/relay/defaults/main.yml", "10", "25");
     let report = project.run(0, "diff");
-    let expected = ["size=25", "assumes typical hosts", "no hosts for its play"];
+    let expected = ["size=25", "on a typical Debian 12 host", "no hosts for its play"];
     assert!(expected.iter().all(|text| report.contains(text)), "{report}");
 }
 
@@ -60,7 +60,9 @@ fn a_lookup_plugin_may_read_every_changed_variable_of_its_host() {
     edit(&project, "group_vars/web", "backup", "purge");
     assert!(!project.run(0, DIFF).contains("cron"));
     edit(&project, "group_vars/db", "backup", "purge");
-    assert!(project.run(2, &format!("{DIFF} --detailed-exitcode")).contains("cron"));
+    let report = project.run(2, &format!("{DIFF} --detailed-exitcode"));
+    let expected = ["cron", "a variable that it may read, which has changed"];
+    assert!(expected.iter().all(|text| report.contains(text)), "{report}");
 }
 
 #[test]
@@ -262,4 +264,16 @@ fn an_edited_command_that_failed_before_is_no_new_failure() {
     let project = repository(&[("site.yaml", site)]);
     edit(&project, "site.yaml", "join ", "join --now ");
     assert!(project.run(0, DIFF).contains("cannot be evaluated"));
+}
+
+#[test]
+fn a_result_under_an_assumption_keeps_its_other_conditions() {
+    let tasks = "
+    - include_vars: '{{ ansible_os_family }}.yml'
+    - {copy: {dest: /etc/size, content: '{{ size }}'}, when: ansible_virtualization_role == 'host'}";
+    let project = repository(&[("site.yaml", &playbook(tasks)), ("vars/Debian.yml", "size: s")]);
+    edit(&project, "vars/Debian.yml", ": s", ": xl");
+    let report = project.run(0, DIFF);
+    let expected = "Debian 12 host; may run, depending on ansible_virtualization_role";
+    assert!(report.contains(expected), "{report}");
 }

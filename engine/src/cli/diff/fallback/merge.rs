@@ -56,8 +56,12 @@ impl Assumed {
                             task.place
                         ));
                     }
+                    // The assumption alone may not be enough for the change to happen.
+                    row.reason = Some(match row.reason.as_ref().filter(|_| row.is_unknown()) {
+                        Some(condition) => format!("{label}; {condition}"),
+                        None => label.clone(),
+                    });
                     (row.status, row.changed) = (Status::Unknown, Changed::Unknown);
-                    row.reason = Some(label.clone());
                     let mut changes = row.changes.iter();
                     changes.any(|change| {
                         !shown.contains(&json!([task.place, host, change]).to_string())
