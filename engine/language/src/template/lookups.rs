@@ -355,13 +355,17 @@ fn render_terms_and_run(
     let secret = matches!(value, Value::Secret(_));
     let term_values = match value.reveal() {
         Value::Unknown(_) => return Ok(value),
-        Value::List(l) if !matches!(short_name, "dict" | "subelements") => l.to_vec(),
         Value::List(l) => l.to_vec(),
         Value::Null if short_name == "items" => Vec::new(),
         other => vec![other.clone()],
     };
     if let Some(unknown) = term_values.iter().find(|v| matches!(v, Value::Unknown(_))) {
         return Ok(unknown.clone());
+    }
+    // Any other lookup would take the placeholder of a nested unknown value for a name.
+    let only_rearranges = lists::LOOKUPS.iter().any(|(name, _)| *name == short_name);
+    if let Some(label) = value.first_unknown().filter(|_| !only_rearranges) {
+        return Ok(Value::unknown(label));
     }
     let options = Call::default();
     let run = || {

@@ -10,6 +10,7 @@ pub(crate) mod redacted_urls;
 
 use crate::vars::UncertainNames;
 use action_result::{ActionResult, FactOwner};
+use language::confinement::{self, IdentityBuilder};
 use language::diagnostic::{Diagnostic, Kind};
 use language::unstable::url_passwords;
 use language::vault::REDACTED;
@@ -405,6 +406,18 @@ impl TaskOutcome {
             map.insert(Value::str(name), value);
             self.value = map.into();
         }
+    }
+
+    /// Adds the loop item to the registered result. An unknown result cannot hold it, so in a diff, the
+    /// item becomes a part of its identity: a later task may read `item.item`.
+    pub(crate) fn set_item(&mut self, item: &Value) {
+        if matches!(self.value, Value::Unknown(_)) && confinement::is_active() {
+            let mut builder = IdentityBuilder::default();
+            builder.add_value(&self.value);
+            builder.add_value(item);
+            self.value = Value::unknown(builder.finish().label());
+        }
+        self.set_result_entry("item", item.clone());
     }
 
     /// Adds a warning to both the outcome and the registered result.

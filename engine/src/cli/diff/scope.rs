@@ -6,7 +6,7 @@ use super::workspace::{BASE, HEAD, Output, Workspace};
 use super::{membership, mistakes};
 use indexmap::IndexMap;
 use language::unstable::offline::{Cause, CauseKind, FileUse, UnevaluatedTask};
-use plan::review::{HostChange, Problem, SettingChange};
+use plan::review::{HostChange, HostChangeKind, Problem, SettingChange};
 use run::declarations::{Comparison, compare};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
@@ -175,6 +175,11 @@ impl<'a> ComparedScope<'a> {
         comparison.plan.warnings.extend(new.findings.assumed_directories.iter().map(|path| {
 format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link in the repository leads there", resolve(path).display())
 }));
+        let has_removed_hosts = host_changes.iter().any(|it| it.kind == HostChangeKind::Removed);
+        if has_removed_hosts && !new.placeholders.is_empty() {
+            let guess = "assuming that the inventory that was not read lacks the removed hosts too";
+            comparison.plan.warnings.push(guess.to_owned());
+        }
         if is_base_opened && survey.standalone_roles.is_empty() {
             comparison.plan.warnings.extend(new.findings.guessed_since(&old.findings).map(|name| {
                 format!("no readable file defines `{name}`, which is newly used; assuming that an unchanged vault or inventory does")

@@ -277,3 +277,57 @@ fn a_result_under_an_assumption_keeps_its_other_conditions() {
     let expected = "Debian 12 host; may run, depending on ansible_virtualization_role";
     assert!(report.contains(expected), "{report}");
 }
+
+#[test]
+fn an_unknown_result_of_a_loop_changes_with_its_item() {
+    let tasks = "
+    - {stat: {path: '/srv/{{ item.name }}'}, loop: [{name: a, port: 80}], register: found}
+    - {copy: {dest: /etc/port, content: '{{ item.item.port }}'}, loop: '{{ found.results }}'}";
+    let project = repository(&[("site.yaml", &playbook(tasks))]);
+    edit(&project, "site.yaml", "80", "81");
+    assert_eq!(changes(&project), ["db-1 ? file /etc/port"]);
+}
+
+#[test]
+fn an_unknown_value_inside_the_terms_of_a_loop_is_no_mistake() {
+    for tasks in [
+        "
+    - {include_vars: '{{ item }}', with_first_found: [{files: ['{{ ansible_os_family }}.yml'], skip: true}]}
+    - group: {name: shop, gid: '{{ gid }}'}",
+        "
+    - {command: 'ls {{ item }}', loop: [/srv], register: found, changed_when: false}
+    - {group: {name: shop, gid: '{{ item.1 }}'}, with_subelements: ['{{ found.results }}', stdout_lines]}",
+    ] {
+        let files = [("site.yaml", &*playbook(" []")), ("vars/Debian.yml", "gid: 7")];
+        let project = repository(&files);
+        project.write("site.yaml", playbook(tasks));
+        let report = project.run(0, DIFF);
+        assert!(report.contains("+ group shop"), "{report}");
+    }
+}
+
+#[test]
+fn a_header_about_whitespace_turns_no_text_into_variables() {
+    let template =
+        "#jinja2: lstrip_blocks: True\n# size\n{% if ansible_fqdn %}{{ port }}{% endif %}";
+    let project = repository(&[
+        ("site.yaml", &playbook(" [template: {src: a.j2, dest: /a}, group: {name: '{{ size }}'}]")),
+        ("a.j2", template),
+        ("group_vars/db", "size: small\nport: 80"),
+    ]);
+    edit(&project, "group_vars/db", "small", "large");
+    assert!(!project.run(0, DIFF).contains("file /a"));
+    edit(&project, "group_vars/db", "80", "81");
+    assert!(project.run(0, DIFF).contains("file /a"));
+}
+
+#[test]
+fn a_removed_host_may_be_in_an_inventory_that_was_not_read() {
+    let project = repository(&[("site.yaml", &playbook(" [group: {name: shop}]"))]);
+    write_script(&project, "cloud.sh", "exit 1");
+    commit(&project);
+    edit(&project, "hosts.yaml", ", web-2: ", "");
+    let report = project.run(0, &format!("{DIFF} -i cloud.sh"));
+    assert!(report.contains("web-2: removed") && report.contains("assuming that"), "{report}");
+    assert!(!project.run(0, DIFF).contains("assuming that"));
+}

@@ -79,6 +79,12 @@ impl Syntax {
         Ok((self, body, 1))
     }
 
+    /// Returns true if only the handling of whitespace differs from the default.
+    pub(crate) fn has_default_delimiters(self) -> bool {
+        let Syntax { trim_blocks, lstrip_blocks, newline, .. } = Syntax::default();
+        Syntax { trim_blocks, lstrip_blocks, newline, ..self } == Syntax::default()
+    }
+
     /// Replaces every line ending in a template with `newline_sequence`, as Jinja's lexer does.
     pub(crate) fn normalize_newlines<'t>(&self, text: &'t str) -> Cow<'t, str> {
         if self.newline == "\n" && !text.contains('\r') {

@@ -16,6 +16,7 @@ use crate::confinement::{self, Identity, IdentityBuilder};
 use crate::offline::{self, Cause, CauseKind, FileUse};
 use crate::source::SourceLocation;
 use crate::template::scope::Binding;
+use crate::template::syntax::delimiters::{Syntax, has_header};
 use minijinja::Value as JinjaValue;
 use minijinja::value::ValueKind;
 use protocol::value::Value;
@@ -74,8 +75,9 @@ impl<'a> Template<'a> {
         if result.has_secret() { unknown.into_secret() } else { unknown }
     }
 
+    /// Returns true if `tokenize` tells the template's code from its text.
     fn has_default_syntax(&self) -> bool {
-        !self.text.starts_with("#jinja2")
+        Syntax::from_header(self.text).is_ok_and(|(syntax, ..)| syntax.has_default_delimiters())
             && !self.text.contains("endraw")
             && self.options.iter().all(|(name, _)| !name.ends_with("_string"))
     }
@@ -84,8 +86,8 @@ impl<'a> Template<'a> {
     /// expression alone. It then makes no difference whether a known part is literal or comes from
     /// a loop item.
     fn identify_by_expression(&self, frame: &Arc<Frame>) -> Option<Identity> {
-        let has_other_syntax =
-            ["{%", "{#", "{{-", "-}}"].iter().any(|delimiter| self.text.contains(delimiter));
+        let has_other_syntax = has_header(self.text)
+            || ["{%", "{#", "{{-", "-}}"].iter().any(|delimiter| self.text.contains(delimiter));
         if has_other_syntax || !self.options.is_empty() || !self.has_default_syntax() {
             return None;
         }

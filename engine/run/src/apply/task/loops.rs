@@ -107,7 +107,7 @@ impl TaskContext<'_> {
                 outcome = self.run_single(&scope).await;
             }
             step_count = self.run.records.journal.finished_step_count(self.host);
-            outcome.set_result_entry("item", item.clone());
+            outcome.set_item(item);
             outcome.set_result_entry("ansible_loop_var", Value::str(&control.variable));
             if control.variable != "item" {
                 outcome.set_result_entry(&control.variable, item.clone());

@@ -58,6 +58,9 @@ fn sublist<'v, 'p>(
 ) -> Result<Result<&'v [Value], &'p Value>, Error> {
     let mut current = item;
     for key in path {
+        if matches!(current, Value::Unknown(_)) {
+            break;
+        }
         let Some(map) = current.as_map() else {
             if skip_missing {
                 return Ok(Err(key));
