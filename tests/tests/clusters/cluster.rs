@@ -621,6 +621,11 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
             bus.url()
         );
         hosts.sh(at, &format!("systemd-run --quiet --unit=worker {line}"));
+        let desk = bus.path("desk/.config/engine/bus");
+        let folder = desk.to_str().unwrap();
+        cluster
+            .engine(&["bus", "trust", name, "--site", site, "--bus-folder", folder])
+            .expect_exit(0);
     }
 
     // Leave open the ports for status queries and for peer connections between the two networks.

@@ -4,13 +4,15 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use rustix::process::{Pid, Signal, kill_process};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tests::program::engine_command;
 use tests::{Hosts, poll_until};
 
 /// Longer than a host takes to detect a cut connection and roll back.
 const ROLLBACK_DEADLINE: Duration = Duration::from_secs(45);
+
+const KEEP_BUSY: &str = "sleep 300";
 
 const REVOKE: &str = "
     - lineinfile: {path: /root/.ssh/authorized_keys, regexp: bob, state: absent}
@@ -25,13 +27,13 @@ struct Apply<'a> {
 }
 
 impl<'a> Apply<'a> {
-    /// `last_command` runs at the start of the long task.
+    /// `last_command` is the long task.
     fn start(hosts: &'a Hosts, index: usize, tasks: &str, last_command: &str) -> Apply<'a> {
         let directory = hosts.directory().join(format!("controller-{index}"));
         std::fs::create_dir_all(&directory).unwrap();
         std::fs::write(directory.join("hosts.yaml"), hosts.inventory("root")).unwrap();
         // The pause lets the controller receive the earlier results.
-        let long_task = format!("    - shell: sleep 1; touch /srv/busy; {last_command}; sleep 300");
+        let long_task = format!("    - shell: sleep 1; touch /srv/busy; {last_command}");
         std::fs::write(
             directory.join("site.yaml"),
             format!("- hosts: node-{index}\n  gather_facts: false\n  tasks:{tasks}\n{long_task}"),
@@ -39,6 +41,7 @@ impl<'a> Apply<'a> {
         .unwrap();
         hosts.sh(index, "echo '# bob' >>/root/.ssh/authorized_keys");
         let mut command = engine_command(&directory, &directory);
+        command.env("XDG_RUNTIME_DIR", &directory);
         command.args(["apply", "--yes", "-T", "3", "-i", "hosts.yaml"]).stdin(Stdio::null());
         let log = std::fs::File::create(directory.join("log")).unwrap();
         let process = command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
@@ -112,7 +115,7 @@ fn losing_the_controller_restores_nothing() {
     let signals =
         [&[Signal::TERM][..], &[Signal::INT, Signal::INT], &[Signal::KILL], &[Signal::STOP]];
     let interrupt = |(index, signals): (usize, &&[Signal])| {
-        let apply = Apply::start(&hosts, index, REVOKE, "true");
+        let apply = Apply::start(&hosts, index, REVOKE, KEEP_BUSY);
         for signal in *signals {
             apply.signal(*signal);
             std::thread::sleep(Duration::from_millis(500));
@@ -139,16 +142,42 @@ fn losing_the_controller_restores_nothing() {
     }
 }
 
+/// A cancelled job loses its `ssh` too, while the agent finishes the command.
+#[test]
+#[ignore = "needs test hosts"]
+fn losing_the_controller_and_its_connection_restores_nothing() {
+    let hosts = Hosts::for_test(1, &["ufw", "iptables"]);
+    let apply = Apply::start_and_kill(&hosts, 0, REVOKE, KEEP_BUSY);
+    let sockets = hosts.directory().join("controller-0/engine").read_dir().unwrap();
+    let closed = sockets.filter(|socket| {
+        let mut ssh = Command::new("ssh");
+        ssh.arg("-S").arg(socket.as_ref().unwrap().path()).args(["-O", "exit", "node-0"]);
+        ssh.output().unwrap().status.success()
+    });
+    assert_eq!(closed.count(), 1);
+    std::thread::sleep(ROLLBACK_DEADLINE);
+    assert!(hosts.sh(0, "iptables -S INPUT").contains("192.0.2.1"), "{}", apply.log());
+}
+
 /// The host detects this by itself, and undoes only the cause.
 #[test]
 #[ignore = "needs test hosts"]
 fn a_firewall_lockout_is_rolled_back_when_the_controller_is_killed() {
     let hosts = Hosts::for_test(2, &["ufw", "iptables"]);
-    let killed = [(0, "INPUT"), (1, "OUTPUT")].map(|(index, chain)| {
-        let tasks =
-            format!("{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}");
-        Apply::start_and_kill(&hosts, index, &tasks, &format!("iptables -P {chain} DROP"))
-    });
+    // If only replies are blocked, the end of the session gets through. sshd then sends nothing that could
+    // go unanswered, until the command has ended.
+    let killed =
+        [(0, "INPUT", KEEP_BUSY), (1, "OUTPUT", "sleep 10")].map(|(index, chain, rest)| {
+            let tasks = format!(
+                "{REVOKE}\n    - iptables: {{chain: {chain}, source: 192.0.2.2, jump: DROP}}"
+            );
+            Apply::start_and_kill(
+                &hosts,
+                index,
+                &tasks,
+                &format!("iptables -P {chain} DROP; {rest}"),
+            )
+        });
     for apply in &killed {
         apply.wait_until_reachable();
         apply.assert_credentials_revoked();
@@ -164,14 +193,14 @@ fn an_ssh_lockout_is_rolled_back_when_the_controller_is_stopped() {
     let broken_sshd = format!(
         "{REVOKE}\n    - copy: {{dest: /etc/ssh/sshd_config.d/typo.conf, content: Prot 22}}\n    - {{systemd: {{name: ssh, state: stopped}}}}"
     );
-    let killed = Apply::start_and_kill(&hosts, 0, &broken_sshd, "true");
+    let killed = Apply::start_and_kill(&hosts, 0, &broken_sshd, KEEP_BUSY);
 
     // Only the controller can detect that its own key no longer works.
     let mut terminated = Apply::start(
         &hosts,
         1,
         "\n    - copy: {dest: /root/.ssh/authorized_keys, content: ''}",
-        "true",
+        KEEP_BUSY,
     );
     terminated.signal(Signal::TERM);
     assert_eq!(terminated.process.wait().unwrap().code(), Some(130));

@@ -47,6 +47,8 @@ const FIREWALL_SETTLE_SECS: u64 = 5;
 static LAST_CHANGE: AtomicU64 = AtomicU64::new(0);
 /// The time of the controller's last sign of life; 0 if it sends no heartbeats.
 static LAST_HEARTBEAT: AtomicU64 = AtomicU64::new(0);
+/// True once the session has ended. The agent may still be finishing a command.
+static HAS_SESSION_ENDED: AtomicBool = AtomicBool::new(false);
 
 /// The marker file that distinguishes lockout backups from those of a task's `revert_after` guard.
 /// They are all removed after a new login succeeds.
@@ -454,10 +456,12 @@ pub(crate) fn start_watchdog(id: &str) {
     std::thread::spawn(move || {
         loop {
             std::thread::sleep(Duration::from_secs(1));
-            // If the connection cannot be inspected, silence is the best evidence there is.
+            // If the connection cannot be inspected, silence is the best evidence there is. A session
+            // that has ended explains both.
             let is_connection_lost = is_silent()
                 && may_have_cut_connection(&id)
-                && evidence::is_connection_cut().unwrap_or(true)
+                && evidence::is_connection_cut()
+                    .unwrap_or_else(|| !HAS_SESSION_ENDED.load(Ordering::Relaxed))
                 && is_silent();
             if let Some(directory) = pending_rollback(&id).filter(|_| is_connection_lost) {
                 return run_rollback_once(&directory);
@@ -495,6 +499,7 @@ pub(crate) fn guarded_run_id() -> Option<String> {
 /// unless there is evidence that they have locked the host. Their rollback is then scheduled, and a
 /// new login can still cancel it.
 pub fn handle_lost_session() {
+    HAS_SESSION_ENDED.store(true, Ordering::Relaxed);
     super::abandoned::schedule_deletion();
     let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
