@@ -13,7 +13,7 @@
     name: glusterd
     state: restarted
 
-- name: Reset the brick
+- name: Set the volume ID on the empty brick
   shell: |
     gluster --mode=script volume reset-brick {{ gluster_volume }} {{ gluster_own_brick }} start &&
     gluster --mode=script volume reset-brick {{ gluster_volume }} {{ gluster_own_brick }} {{ gluster_own_brick }} commit force

@@ -33,7 +33,7 @@
     state: started
     enabled: true
 
-- name: Start filling the empty brick
+- name: Fill the copy
   include_tasks: fill.yaml
   when: gluster_is_incomplete
 

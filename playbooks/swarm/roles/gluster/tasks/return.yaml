@@ -13,7 +13,7 @@
     mode: "0755"
 
 # The file remains until the brick is complete, so that the next apply finishes an interrupted replacement.
-- name: Mark the brick as incomplete
+- name: Prepare the brick for healing
   copy:
     content: ""
     dest: "{{ gluster_incomplete_marker }}"
