@@ -62,14 +62,15 @@ fn handlers_at_and_after_a_reboot_run_once() {
 fn a_login_after_a_reboot_cancels_a_scheduled_rollback() {
     let hosts = Hosts::for_test(1, &[]);
     // The command simulates a long uptime, and a rollback that the shutdown has scheduled. The `reboot` module
-    // would test a login first, so the host is rebooted by a command.
+    // would test a login first, so the host is rebooted by a command. sshd stops first, because a login during
+    // the shutdown would predate the simulated uptime.
     let playbook = "
 - hosts: all
   gather_facts: false
   tasks:
     - copy: {dest: /etc/ssh/sshd_config.d/alive.conf, content: ClientAliveInterval 300}
     - raw: for guard in /var/lib/engine/guards/*; do printf 99999999999 >$guard/access; touch $guard/left; done
-    - {raw: systemctl reboot; sleep 100, ignore_unreachable: true, ignore_errors: true}
+    - {raw: systemctl stop ssh; systemctl reboot; sleep 100, ignore_unreachable: true, ignore_errors: true}
     - wait_for_connection: {delay: 5}
 ";
     engine(project(&hosts, "root", playbook).path(), "apply --yes");
