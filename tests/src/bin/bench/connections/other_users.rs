@@ -9,7 +9,8 @@ use tests::{Failure, Hosts, Program};
 
 const PAIRS: usize = 20;
 const ROUND_TRIP: Duration = Duration::from_millis(50);
-const MAX_RATIO_TO_ROOT: Goal = Goal::AtMost(2.0);
+/// Guards against a regression. Every pair needs a new login, and sudo alone takes as long as root's whole pair.
+const MAX_RATIO_TO_ROOT: Goal = Goal::AtMost(6.5);
 const MAX_ROUND_TRIPS_PER_PAIR: Goal = Goal::AtMost(6.0);
 const PAIR: &str = "
     - {command: /bin/true, changed_when: false}
