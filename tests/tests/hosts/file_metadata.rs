@@ -133,3 +133,20 @@ fn whole_trees_inherit_the_group_of_a_setgid_directory() {
         "carol/a/b 2755\ntar/a/b 755\ntar-carol/a/b 2755\nzip-mode/a/b 750\nzip/a/b 2755\nzip/a/b/f 755"
     );
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_snapshot_with_a_sparse_file_is_unpacked_like_tar_does() {
+    let host = HostFixture::new(&["lz4"]);
+    host.sh("set -e; mkdir /opt/data /srv/gnu /srv/pax; cd /opt/data
+        echo first >blocks; truncate -s 100M blocks; echo last >>blocks; truncate -s 200M blocks
+        for format in gnu pax; do tar --sparse --format $format -I lz4 -cf ../$format.tar.lz4 blocks; done");
+    host.converge(
+        "- unarchive: {src: '/opt/{{ item }}.tar.lz4', remote_src: true, dest: '/srv/{{ item }}'}\n  loop: [gnu, pax]",
+    );
+    for format in ["gnu", "pax"] {
+        let copy = format!("/srv/{format}/blocks");
+        let used_kib = host.sh(&format!("cmp /opt/data/blocks {copy} && du -k {copy} | cut -f1"));
+        assert!(used_kib.parse::<u32>().unwrap() < 1024, "{format}: {used_kib} KiB");
+    }
+}

@@ -1,4 +1,4 @@
-//! Version constraints with pacman and zypper.
+//! Version constraints, and other ways to name a package, with pacman and zypper.
 
 use tests::tasks::HostFixture;
 
@@ -20,6 +20,24 @@ fn pacman_honours_constraints_and_holds() {
     host.converge("- pacman: {upgrade: true}\n- pacman: {name: 'mail>0', state: absent}");
     host.converge("- pacman: {name: lib=1-1, state: absent}");
     assert_eq!(host.sh("pacman -Q"), "mail 0-1");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn pacman_resolves_groups_repositories_and_files() {
+    let host = HostFixture::new(&["pacman-package-manager", "makepkg", "libarchive-tools"]);
+    host.sh(&format!(
+        "{}
+        make plug 'group = extras'; make socket 'group = extras'; make local; mv /srv/packages/local-* /opt
+        repo-add -q /srv/packages/own.db.tar.gz /srv/packages/*.pkg.tar.gz; pacman -Syy",
+        super::PACMAN_SETUP
+    ));
+    host.converge(
+        "- pacman: {name: [extras, own/web]}\n- pacman: {name: /opt/local-1-1-any.pkg.tar.gz}",
+    );
+    assert_eq!(host.sh("echo $(pacman -Qq)"), "lib local plug socket web");
+    host.converge("- pacman: {name: [extras, own/web], state: absent}");
+    assert_eq!(host.sh("echo $(pacman -Qq)"), "lib local");
 }
 
 #[test]
