@@ -625,7 +625,7 @@ class WholeFlow(ActionTest):
         self.open_pull_request(readme)
         self.submit_review(readme)
         self.git("checkout", "-q", readme)
-        self.action(pull_request="7")
+        self.action(pull_request="7", environment="production")
         self.assertIn("No Ansible content changed", self.only_comment())
 
 

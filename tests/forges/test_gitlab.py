@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import shutil
 import subprocess
@@ -22,7 +23,8 @@ class TemplateTest(WorkspaceTest):
         super().setUp()
         self.gitlab = GitLab(self.sleeps)
         self.addCleanup(self.gitlab.close)
-        self.template = load_yaml(REPOSITORY / ".gitlab/engine.yml")
+        # The parsed file is cached, and a test may change its settings.
+        self.template = copy.deepcopy(load_yaml(REPOSITORY / ".gitlab/engine.yml"))
 
     def job_variables(self, name: str) -> dict[str, str]:
         job = self.template[name]
@@ -248,8 +250,8 @@ class WholeFlow(FlowTest):
 
     def test_one_setting_says_what_is_deployed(self) -> None:
         def play(name: str, text: str) -> str:
-            copy = {"dest": f"{self.root}/{name}", "content": text + " in {{ region }}"}
-            return json.dumps([{"hosts": "web", "tasks": [{"copy": copy}]}])
+            arguments = {"dest": f"{self.root}/{name}", "content": text + " in {{ region }}"}
+            return json.dumps([{"hosts": "web", "tasks": [{"copy": arguments}]}])
 
         def files(text: str) -> dict[str, str]:
             return {f"{name}.yml": play(name, text) for name in ("web", "db", "reset")}

@@ -296,7 +296,7 @@ fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
     };
     let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
     assert!(
-        plan.contains("~ unit store.service") && plan.contains("2 known after apply"),
+        plan.contains("\n  ~ unit store.service") && plan.contains("6 known after apply"),
         "{plan}"
     );
     engine(&["apply", "plan.json"]);
