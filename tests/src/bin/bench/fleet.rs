@@ -9,7 +9,8 @@ use ::tests::Failure;
 use protocol::change::{Action, Change};
 use protocol::messages::{self, Response};
 use protocol::value::{Map, Value};
-use protocol::wire::{FromAgent, Hello, Request, ToAgent, released};
+use protocol::wire::{FromAgent, Hello, released};
+use serde::Deserialize;
 use std::io;
 use std::path::Path;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
@@ -17,6 +18,25 @@ use tokio::net::{UnixListener, UnixStream};
 
 /// Templates whose path contains this string are reported as out of date.
 pub(super) const OUTDATED_PATH_PART: &str = "/r0/";
+
+/// The messages that a simulated host understands. The agent's own types would refuse those of
+/// earlier releases, whose requests have other fields.
+#[derive(Deserialize)]
+enum Message {
+    Begin,
+    Run(Request),
+    #[serde(alias = "Beat")]
+    Heartbeat,
+    #[serde(alias = "Hold")]
+    HoldPipelinedRequests,
+}
+
+#[derive(Deserialize)]
+struct Request {
+    id: u64,
+    module: String,
+    args: Map,
+}
 
 /// Simulates hosts on a socket, in a background thread, until the process exits.
 pub(super) fn listen(path: &Path) -> Result<(), Failure> {
@@ -64,25 +84,18 @@ async fn simulate_host(
     let mut hello = Hello::new("root".into(), "elsewhere".into());
     hello.version = version;
     output.write_all(&messages::encode(&FromAgent::Hello(hello))?).await?;
-    let (mut frame, begin) = (Vec::new(), messages::encode(&ToAgent::Begin)?);
-    let mut is_released = None;
+    let (mut frame, mut is_released) = (Vec::new(), true);
     loop {
         let header = input.read_u32_le().await?;
         // The highest bit marks a compressed frame, and is not part of the length.
         frame.resize(4 + (header & (u32::MAX >> 1)) as usize, 0);
         frame[..4].copy_from_slice(&header.to_le_bytes());
         input.read_exact(&mut frame[4..]).await?;
-        let is_released = *is_released.get_or_insert_with(|| frame != begin);
-        let message = if is_released {
-            messages::read_frame::<messages::ToAgent>(&mut frame.as_slice())?.map(ToAgent::from)
-        } else {
-            messages::read_frame(&mut frame.as_slice())?
-        };
-        let completion = match message {
-            Some(ToAgent::Run(request)) => simulate_response(&request).into(),
-            Some(ToAgent::Begin | ToAgent::Heartbeat | ToAgent::HoldPipelinedRequests) => continue,
-            _ => return Ok(()),
-        };
+        // Any other message, such as `Stop`, ends the connection.
+        let Ok(Some(message)) = messages::read_frame(&mut frame.as_slice()) else { return Ok(()) };
+        is_released &= !matches!(message, Message::Begin);
+        let Message::Run(request) = message else { continue };
+        let completion = simulate_response(&request).into();
         let reply = if is_released {
             messages::encode(&messages::FromAgent::Done(released::response(completion)))
         } else {
